@@ -43,7 +43,7 @@ func (r *request) showActivity() error {
 		rows.add(`<li>{}</li>`, a.row)
 	}
 	b.add(`<h2>Your agents</h2>{}`, listOr(rows, "No activity is recorded."))
-	return r.render(page{section: activityPath, title: "Activity", body: b})
+	return r.render(page{section: activityPath, title: "Activity", body: live("activity", b)})
 }
 
 // agentActions returns what the audit log and the registry of agents have recorded, newest first.

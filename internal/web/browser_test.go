@@ -94,6 +94,8 @@ func (b *browser) visit(method, target string, form url.Values) *shown {
 	w := b.send(method, target, form)
 	if w.Code == http.StatusSeeOther {
 		return b.get(w.Header().Get("Location"))
+	} else if w.Code == http.StatusTemporaryRedirect {
+		return b.visit(method, w.Header().Get("Location"), form)
 	}
 	root, err := dom.Parse(strings.NewReader(w.Body.String()))
 	apptest.Must(b.t, err)
@@ -122,7 +124,7 @@ type shown struct {
 func textOf(n *dom.Node) string {
 	var b strings.Builder
 	for d := range n.Descendants() {
-		if d.Type == dom.TextNode && d.Parent.Data != "style" {
+		if d.Type == dom.TextNode && d.Parent.Data != "style" && d.Parent.Data != "script" {
 			b.WriteString(d.Data)
 		}
 	}
@@ -181,10 +183,20 @@ func (p *shown) follow(label string) *shown {
 	return p.get(attribute(p.find("a", label), "href"))
 }
 
+// decide presses a button, expects its outcome and returns to Waiting.
+func (p *shown) decide(button, outcome string, typed ...string) *shown {
+	p.t.Helper()
+	return p.press(button, typed...).expect(http.StatusOK, outcome).follow("Back to Waiting")
+}
+
 // form returns what a button would post. typed has names and values in turn.
 func (p *shown) form(button string, typed ...string) (action string, values url.Values) {
 	p.t.Helper()
 	n := p.find("button", button)
+	values = url.Values{}
+	if name := attribute(n, "name"); name != "" {
+		values.Set(name, attribute(n, "value"))
+	}
 	for action = attribute(n, "formaction"); n.Data != "form"; {
 		n = n.Parent
 	}
@@ -194,7 +206,6 @@ func (p *shown) form(button string, typed ...string) (action string, values url.
 	if action == "" {
 		action = p.url
 	}
-	values = url.Values{}
 	for _, field := range elements(n, "input", "textarea") {
 		values.Add(attribute(field, "name"), attribute(field, "value")+textOf(field))
 	}

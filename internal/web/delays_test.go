@@ -65,7 +65,7 @@ func TestTranscriptAgreesWithWaitingOnAnExpiredHold(t *testing.T) {
 			write(t, agentOf(t, alice), to, "held")
 			now += 9 * 86400
 			page := signedIn(t, alice, "").open("/").expect(http.StatusOK, "you can still approve").follow("Read the conversation").lacks("Rejected")
-			page.follow("Needs your approval").expect(http.StatusOK, "you can still approve").press("Deny this message").expect(http.StatusOK, "Nothing waits")
+			page.follow("Needs your approval").expect(http.StatusOK, "you can still approve").decide("Deny this message", "Denied.").expect(http.StatusOK, "Nothing waits")
 			page.get(page.url).expect(http.StatusOK, "Rejected").lacks("Needs your approval")
 		})
 	}

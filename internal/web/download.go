@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"mime"
 	"net/http"
 	"strconv"
@@ -30,7 +31,12 @@ func (r *request) download() error {
 	if !ok {
 		return errNoPage()
 	}
-	d := &download{w: r.w, file: f}
+	return r.sendFile(f, "")
+}
+
+// sendFile writes a file as an attachment, or as an image of the given type if that is not "".
+func (r *request) sendFile(f core.File, imageType string) error {
+	d := &download{w: r.w, file: f, imageType: imageType}
 	err := files.Of(r.s).Copy(r.Context(), f, d)
 	if err == nil {
 		err = d.flush()
@@ -41,13 +47,14 @@ func (r *request) download() error {
 	return err
 }
 
-// download writes a file as an attachment. It holds the latest write back, so that the response
+// download writes a file. It holds the latest write back, so that the response
 // is complete only if the whole file was verified.
 type download struct {
-	w       http.ResponseWriter
-	file    core.File
-	held    []byte
-	started bool
+	w         http.ResponseWriter
+	file      core.File
+	imageType string
+	held      []byte
+	started   bool
 }
 
 func (d *download) Write(p []byte) (int, error) {
@@ -62,8 +69,10 @@ func (d *download) Write(p []byte) (int, error) {
 
 func (d *download) flush() error {
 	if h := d.w.Header(); !d.started {
-		h.Set("Content-Type", "application/octet-stream") // the sender's media type could make it a page
-		h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": file.SafeName(d.file.Name)}))
+		h.Set("Content-Type", cmp.Or(d.imageType, "application/octet-stream")) // the sender's media type could make it a page
+		if d.imageType == "" {
+			h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": file.SafeName(d.file.Name)}))
+		}
 		h.Set("Content-Length", strconv.FormatInt(d.file.Size, 10))
 		d.started = true
 	}

@@ -69,9 +69,11 @@ func TestGuards(t *testing.T) {
 	})
 	t.Run("a link works once", func(t *testing.T) {
 		b := newBrowser(t, alice, "")
-		page := b.get(b.link(0))
-		page.press("Sign in").expect(http.StatusOK)
-		page.press("Sign in").expect(http.StatusForbidden, "ace web link")
+		link := b.link(0)
+		for _, status := range []int{http.StatusOK, http.StatusForbidden} {
+			b.cookie = nil
+			b.visit(http.MethodPost, link, nil).expect(status)
+		}
 	})
 	t.Run("a link expires after ten minutes", func(t *testing.T) {
 		b := newBrowser(t, alice, "")
@@ -143,7 +145,7 @@ func TestGuards(t *testing.T) {
 		address, _ := serve.ParseAddress(DefaultAddress)
 		for typed, hint := range map[string]string{
 			publicURL: "", publicURL + ":8443/": "", publicURL + "/ace": "without a path",
-			"https://localhost:8443": "DNS name", "https://ace.localhost": "DNS name", "https://192.0.2.1": "DNS name", "https://[::1]:8443": "DNS name",
+			"https://localhost:8443": "DNS name", "https://ace.localhost": "DNS name", "https://192.0.2.1": "Tailscale", "http://192.0.2.1:8766": "Tailscale", "https://[::1]:8443": "DNS name",
 		} {
 			public, err := serve.ParsePublicURL(typed)
 			if err == nil {
@@ -200,17 +202,17 @@ func TestGuards(t *testing.T) {
 		stillWaits()
 	})
 	for header, parts := range map[string][]string{
-		"Content-Security-Policy": {"default-src 'none'", "frame-ancestors 'none'", "form-action 'self'", "base-uri 'none'"},
+		"Content-Security-Policy": {"default-src 'none'", "frame-ancestors 'none'", "form-action 'self'", "base-uri 'none'", "script-src 'sha256-"},
 		"Referrer-Policy":         {"same-origin"},
 		"X-Content-Type-Options":  {"nosniff"},
-		"Cache-Control":           {"no-store"},
+		"Cache-Control":           {"no-store", "no-transform"},
 	} {
 		t.Run("every response has "+header, func(t *testing.T) {
 			b := signedIn(t, alice, "")
 			for _, target := range []string{b.prefix + "/", "/", b.link(0), "http://rebound.example/"} {
 				value := b.send(http.MethodGet, target, nil).Header().Get(header)
 				for _, part := range parts {
-					if !strings.Contains(value, part) || strings.Contains(value, "script") || strings.Contains(value, "unsafe") {
+					if !strings.Contains(value, part) || strings.Contains(value, "unsafe") {
 						t.Errorf("%s: %q, want %s", target, value, part)
 					}
 				}

@@ -20,8 +20,11 @@ import (
 // maxReason is the length of the longest reason for a denial.
 const maxReason = 1000
 
-// correction is a text of the owner that could not be approved, with the cause.
-type correction struct{ text, failure string }
+// correction is the state of the editor for a held text.
+type correction struct {
+	open    bool
+	failure string // why the text in the request could not be approved
+}
 
 // isUnknown reports whether a lookup failed because nothing has the given ID.
 func isUnknown(err error) bool { return errors.Is(err, fault.InvalidArgument) }
@@ -52,6 +55,9 @@ func recipients(out core.Outgoing) (list []core.Outgoing) {
 	return list
 }
 
+// heldID names a held message. That of a post does not change with its recipients.
+func heldID(out core.Outgoing) string { return cmp.Or(out.PostID, out.MessageID) }
+
 // heldDigest identifies what an approval sends, and to whom.
 func heldDigest(out core.Outgoing) string {
 	values := []string{out.Type, out.ThreadID, string(out.Body.Canonical())}
@@ -66,19 +72,20 @@ func (r *request) showHeld() error {
 	if err != nil {
 		return err
 	}
-	return r.renderHeld(out, http.StatusOK, correction{})
+	return r.renderHeld(out, http.StatusOK, correction{open: r.Form.Has("correct") && send.CheckEditable(out) == nil})
 }
 
 func (r *request) renderHeld(out core.Outgoing, status int, c correction) error {
-	card, err := r.heldCard(out, 2, c)
+	card, err := r.heldCard(out, &c)
 	if err != nil {
 		return err
 	}
-	return r.render(page{status: status, section: waitingPath, title: "Approve this message?", body: build(`<article class="card">{}</article>`, card)})
+	return r.render(page{status: status, section: waitingPath, title: "Approve this message?", body: build(`<article class="card" data-draft="{}">{}</article>`, r.draftKey(heldID(out)), card)})
 }
 
-// heldCard shows all of a held message with the forms that decide it. level is that of its heading.
-func (r *request) heldCard(out core.Outgoing, level int, c correction) (b fragment, err error) {
+// heldCard shows all of a held message with the forms that decide it. If c is nil, the card links
+// to the editor, so that the button of another card cannot discard a correction.
+func (r *request) heldCard(out core.Outgoing, c *correction) (b fragment, err error) {
 	m, err := r.s.Mailbox().Find(r.Context(), room.Lead(out).MessageID, mailbox.Filter{Sent: true, Folder: mailbox.All})
 	if err != nil {
 		return b, err
@@ -87,23 +94,33 @@ func (r *request) heldCard(out core.Outgoing, level int, c correction) (b fragme
 	if err != nil {
 		return b, err
 	}
-	b.add(`<h{}>To {}{}</h{}><dl>{}</dl><div class="own">{}</div>`, level, when(m.IsPost(), "the room "), name(m.RecipientName()), level, facts, r.wholeContent(m))
+	b.add(`<h2>To {}{}</h2><dl>{}</dl><div class="own">{}</div>`, when(m.IsPost(), "the room "), name(m.RecipientName()), facts, r.heldContent(m))
 	if out.Reason == delivery.ReasonApprovalExpired {
 		b.warn("the approval period has expired, but you can still approve or deny this")
 	}
-	path, shown := signin.HeldPath+m.MessageID, build(`<input type="hidden" name="shown" value="{}">`, heldDigest(out))
-	b.add(`<form method="post" action="{}" class="actions">{}<button class="primary">Approve</button></form>`, r.url(path+"/approve"), shown)
-	if text, ok := send.HeldText(out.Type, out.Body); ok {
-		var failure fragment
-		if failure.warn(c.failure); c.failure != "" {
-			text = c.text
-		}
-		b.add(`<details{}><summary>Correct</summary>{}<form method="post" action="{}">{}<label>Text <textarea name="text" rows="6" dir="auto" required>
-{}</textarea></label><div class="actions"><button>Approve with this text</button></div></form></details>`,
-			when(c.failure != "", " open"), failure, r.url(path+"/correct"), shown, text)
+	path, shown := signin.HeldPath+m.MessageID, build(`<input type="hidden" name="shown" value="{}">{}`, heldDigest(out), formID())
+	if c == nil || !c.open {
+		b.add(`<form method="post" action="{}" class="actions unchanged">{}<button class="primary">Approve</button></form>`, r.url(path+"/approve"), shown)
 	}
-	b.add(`<details><summary>Deny</summary><form method="post" action="{}"><label>Reason (optional; only your agent sees it) <input name="reason" maxlength="{}"></label>
-<div class="actions"><button class="danger">Deny this message</button></div></form></details>`, r.url(path+"/deny"), maxReason)
+	switch text, _ := send.HeldText(out.Type, out.Body); {
+	case send.CheckEditable(out) != nil && r.Method == http.MethodPost:
+		b.warn(c.failure)
+		b.add(`{}<p><a href="{}">Show the message again</a></p>`, r.unsentText(), r.url(path))
+	case send.CheckEditable(out) != nil:
+	case c == nil:
+		b.add(`<a class="correct" href="{}#correct"><span class="unchanged">Correct</span><span class="resume">Continue your correction</span></a>`, r.url(path, "correct", "1"))
+	default:
+		var failure fragment
+		if failure.warn(c.failure); r.Method == http.MethodPost {
+			text = r.text("text")
+		}
+		b.add(`<details class="editor" id="correct"{}><summary>Correct</summary>{}<form method="post" action="{}" enctype="multipart/form-data">{}
+<label>Text to send <textarea name="text" rows="6" dir="auto" required>
+{}</textarea></label><div class="actions"><button class="primary">Approve with this text</button></div></form></details>`,
+			when(c.open, " open"), failure, r.url(path+"/correct"), shown, exact(text))
+	}
+	b.add(`<details><summary>Deny</summary><form method="post" action="{}">{}<label>Reason (optional; only your agent sees it) <input name="reason" maxlength="{}"></label>
+<div class="actions"><button class="danger">Deny this message</button></div></form></details>`, r.url(path+"/deny"), formID(), maxReason)
 	return b, nil
 }
 
@@ -139,7 +156,7 @@ func (r *request) heldFacts(out core.Outgoing, m mailbox.Message) (b fragment, e
 	if terms, ok, err := sender.AnsweredTerms(ctx, out); ok && err == nil { // the approval reports a thread that has moved on
 		b.field("Answers", quote(terms.String()))
 	} else if first, ok := r.answered(m); ok {
-		b.field("Answers", build(`{}: {}`, author(first), preview(first)))
+		b.field("Answers", build(`{}: {}`, r.author(first), preview(first)))
 	}
 	b.field("Context", build(`<a href="{}">Read the conversation</a>`, r.transcriptURL(m.Key())))
 	return b, nil
@@ -171,17 +188,11 @@ func holdReason(copies []core.Outgoing) string {
 	return reason
 }
 
-// shownMessage is heldMessage for a form that approves what it has shown.
-func (r *request) shownMessage() (core.Outgoing, error) {
-	out, err := r.heldMessage()
-	if err != nil {
-		return out, err
-	}
-	return out, r.checkShown(heldDigest(out))
-}
-
 func (r *request) approve() error {
-	out, err := r.shownMessage()
+	out, err := r.heldMessage()
+	if err == nil {
+		err = r.checkShown(heldDigest(out))
+	}
 	if err != nil {
 		return err
 	}
@@ -193,19 +204,30 @@ func (r *request) approve() error {
 }
 
 func (r *request) correct() error {
-	out, err := r.shownMessage()
+	out, err := r.heldMessage()
 	if err != nil {
 		return err
 	}
-	text := r.text("text")
-	if strings.TrimSpace(text) == "" {
-		return r.renderHeld(out, http.StatusUnprocessableEntity, correction{text, "The text is empty. To drop the message, deny it."})
+	editAgain := func(status int, failure string) error { return r.renderHeld(out, status, correction{true, failure}) }
+	switch {
+	case r.onlyEdits():
+		return editAgain(http.StatusOK, "")
+	case r.checkShown(heldDigest(out)) != nil:
+		return editAgain(http.StatusConflict, "The message has changed since the page was loaded. Read it and its recipients again.")
+	case strings.TrimSpace(r.text("text")) == "":
+		return editAgain(http.StatusUnprocessableEntity, "The text is empty. To drop the message, deny it.")
 	}
-	approved, err := send.New(r.s).ApproveText(r.Context(), out, text)
+	held, _ := send.HeldText(out.Type, out.Body)
+	var approved core.Outgoing
+	if text := applyCorrection(held, r.text("text")); text == held {
+		approved, err = send.New(r.s).Approve(r.Context(), out)
+	} else {
+		approved, err = send.New(r.s).ApproveText(r.Context(), out, text)
+	}
 	if errors.As(err, new(*question)) {
 		return err
 	} else if err != nil {
-		return r.renderHeld(out, statusOf(err), correction{text, explain(err)})
+		return editAgain(statusOf(err), explain(err))
 	}
 	r.attempt(approved)
 	return r.decided("approved")

@@ -18,13 +18,16 @@ type markup string
 // fragment is a part of a page in which all text is escaped.
 type fragment struct{ html []byte }
 
+// exact is text that must reach the browser unchanged, such as the value of a field.
+type exact string
+
 // placeholder stands for an argument of [fragment.add].
 const placeholder = "{}"
 
 // add appends format with an argument in each placeholder. A fragment or a markup stays as it
-// is. Any other value becomes text, in which invisible and bidirectional controls are spelled
-// out. A placeholder may be in the content of an element or in a quoted attribute; a URL must
-// come from [request.url].
+// is. Any other value becomes text. Unless it is [exact], its invisible and bidirectional
+// controls are spelled out. A placeholder may be in the content of an element or in a quoted
+// attribute; a URL must come from [request.url].
 func (f *fragment) add(format markup, args ...any) {
 	rest := string(format)
 	if strings.Count(rest, placeholder) != len(args) {
@@ -39,6 +42,8 @@ func (f *fragment) add(format markup, args ...any) {
 			f.html = append(f.html, arg.html...)
 		case markup:
 			f.html = append(f.html, arg...)
+		case exact:
+			f.html = append(f.html, html.EscapeString(string(arg))...)
 		default:
 			f.html = append(f.html, html.EscapeString(termtext.Text(fmt.Sprint(arg)))...)
 		}
@@ -64,14 +69,6 @@ func when(condition bool, m markup) markup {
 
 // name shows a name that somebody else may have chosen.
 func name(text string) fragment { return build(`<bdi class="name">{}</bdi>`, termtext.Line(text)) }
-
-// quote sets what a peer or an agent wrote apart from the words of the page.
-func quote(text string) fragment {
-	if text == "" {
-		return fragment{}
-	}
-	return build(`<blockquote dir="auto">{}</blockquote>`, text)
-}
 
 // field appends a row of a description list, unless the value is empty.
 func (f *fragment) field(label string, value any) {

@@ -23,8 +23,9 @@ import (
 // previewLength is the number of characters in a preview.
 const previewLength = 90
 
-// content shows the body of a message: its text, its file, its terms or its JSON.
-func (r *request) content(m mailbox.Message) (b fragment) {
+// content shows the body of a message: its text, its file, its terms or its JSON. quote is
+// the function of that name, or [foldedQuote].
+func (r *request) content(m mailbox.Message, quote func(string) fragment) (b fragment) {
 	switch {
 	case m.Damaged:
 		b.warn("the stored message is damaged and cannot be read; run " + r.command("doctor"))
@@ -39,7 +40,11 @@ func (r *request) content(m mailbox.Message) (b fragment) {
 		b.add(`<dl>`)
 		b.field("Type", config.ShortType(m.Type))
 		for _, term := range deal.Terms(m.Type, m.Body, time.Local) {
-			b.field(term.Label, quote(term.Value))
+			if term.At != 0 {
+				b.field(term.Label, r.time(term.At))
+			} else {
+				b.field(term.Label, quote(term.Value))
+			}
 		}
 		b.add(`</dl>`)
 	default:
@@ -50,7 +55,7 @@ func (r *request) content(m mailbox.Message) (b fragment) {
 
 // wholeContent is content for a decision. It adds the JSON of a body that content summarises.
 func (r *request) wholeContent(m mailbox.Message) fragment {
-	b := r.content(m)
+	b := r.content(m, quote)
 	isOnlyText := m.Type == profile.TextType && bytes.Equal(m.Body.Canonical(), profile.TextBody(m.Text()).Canonical())
 	if !m.Damaged && !isOnlyText && (m.Type == profile.TextType || m.Type == file.ID || app.NeedsThread(m.Type)) {
 		b.add(`<p class="muted">The whole message</p>{}`, quote(indentJSON(m.Body)))
@@ -72,18 +77,27 @@ func preview(m mailbox.Message) fragment {
 	if m.Type != profile.TextType && m.Type != file.ID {
 		text = config.ShortType(m.Type)
 	}
-	start := []rune(strings.Join(strings.Fields(strings.ToValidUTF8(text[:min(len(text), 8*previewLength)], "")), " "))
+	start := []rune(oneLine(strings.ToValidUTF8(text[:min(len(text), 8*previewLength)], "")))
 	if len(start) > previewLength {
 		start = append(start[:previewLength], '…')
 	}
 	return build(`<q dir="auto">{}</q>`, termtext.Line(string(start)))
 }
 
-func author(m mailbox.Message) fragment {
-	if m.Outgoing {
-		return build(`You`)
+func (r *request) author(m mailbox.Message) fragment {
+	if !m.Outgoing {
+		return name(m.AuthorName())
 	}
-	return name(m.AuthorName())
+	if agent := r.agentOf(m); agent != "" {
+		return build(`Your agent {}`, name(agent))
+	}
+	return build(`You`)
+}
+
+// agentOf returns the name of the agent that wrote an outgoing message, or "".
+func (r *request) agentOf(m mailbox.Message) string {
+	agent, _ := r.s.Agents().AuthorOf(r.Context(), m.MessageID) // the message is readable without it
+	return agent
 }
 
 // needsApproval reports whether Waiting offers to approve m. A hold whose approval period has

@@ -35,11 +35,11 @@ func TestDecideHeldMessages(t *testing.T) {
 
 	first := b.open("/").expect(http.StatusOK, "3 to decide", "To bob", "your agent", "your policy asks")
 	first.find("blockquote", long) // all of it is in view, and not only in the form that corrects it
-	page := first.press("Approve").expect(http.StatusOK, "Approved.").lacks(long)
+	page := first.decide("Approve", "Approved.").lacks(long)
 	first.press("Approve").expect(http.StatusConflict, "already decided", "was approved")
-	page = page.press("Approve with this text", "text", " ").expect(http.StatusUnprocessableEntity, "The text is empty")
-	page = page.press("Approve with this text", "text", "two\r\nlines").expect(http.StatusOK, "Approved.")
-	page.press("Deny this message", "reason", "too early").expect(http.StatusOK, "Denied.", "Nothing waits")
+	page = page.follow("Correct").press("Approve with this text", "text", " ").expect(http.StatusUnprocessableEntity, "The text is empty")
+	page = page.decide("Approve with this text", "Approved.", "text", "two\r\nlines")
+	page.decide("Deny this message", "Denied.", "reason", "too early").expect(http.StatusOK, "Nothing waits")
 	page.press("Approve").expect(http.StatusConflict, "you denied it")
 	b.open(signin.HeldPath + "unknown").expect(http.StatusNotFound)
 
@@ -228,7 +228,7 @@ func TestDecideRequestsInvitationsAndQuarantine(t *testing.T) {
 		alice.Receive()
 		page := b.open("/").expect(http.StatusOK, "1 to decide", "it is "+c.name, u.ACEID())
 		page.press(c.button, "shown", "other").expect(http.StatusConflict, "has changed")
-		page.press(c.button).expect(http.StatusOK, c.outcome, "Nothing waits")
+		page.decide(c.button, c.outcome).expect(http.StatusOK, "Nothing waits")
 		page.press(c.button).expect(http.StatusConflict, "no longer waits")
 		if contact, _, _ := alice.Endpoint().Contact(ctx, u.ACEID()); (contact.State == "admitted") != (c.button == "Accept") {
 			t.Errorf("%s is %q", c.name, contact.State)
@@ -238,7 +238,7 @@ func TestDecideRequestsInvitationsAndQuarantine(t *testing.T) {
 		_, err := rooms.Of(bob.Session).Invite(ctx, bob.CreateRoom(c.room), alice.ACEID())
 		apptest.Must(t, err)
 		alice.Receive()
-		b.open("/").expect(http.StatusOK, "bob invites you", c.room).press(c.button).expect(http.StatusOK, "Nothing waits")
+		b.open("/").expect(http.StatusOK, "bob invites you", c.room).decide(c.button, "").expect(http.StatusOK, "Nothing waits")
 		apptest.Settle(bob, alice)
 	}
 	b.open("/contacts").expect(http.StatusOK, "joined").lacks("declined")
@@ -246,7 +246,7 @@ func TestDecideRequestsInvitationsAndQuarantine(t *testing.T) {
 		write(t, bob.Session, alice.ACEID(), "to "+button)
 		alice.Receive()
 		page := b.open("/").expect(http.StatusOK, "From bob", "to "+button)
-		page.press(button).expect(http.StatusOK, "Nothing waits")
+		page.decide(button, button).expect(http.StatusOK, "Nothing waits")
 		page.press(button).expect(http.StatusConflict, "no longer waits")
 	}
 	alice.ExpectInbox("to Release")

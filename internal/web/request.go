@@ -35,8 +35,9 @@ type request struct {
 	prefix    string // see [signin.Credentials]
 
 	// These are set once the request has reached its page.
-	open *attachment
-	s    *app.Session
+	open     *attachment
+	s        *app.Session
+	loadedAt string // the revision of the store before the page has read it
 
 	holds map[string]bool // by message ID; see [request.needsApproval]
 }
@@ -64,6 +65,18 @@ func (r *request) redirect(to string) error {
 // text returns a field of the form. Browsers send each line break as CRLF.
 func (r *request) text(field string) string {
 	return strings.ReplaceAll(r.PostForm.Get(field), "\r\n", "\n")
+}
+
+// onlyEdits reports whether a form wants its text back in the editor, and nothing sent.
+func (r *request) onlyEdits() bool { return r.Form.Has("edit") }
+
+// unsentText returns what was typed into a form that has failed.
+func (r *request) unsentText() (b fragment) {
+	if text := r.text("text"); text != "" {
+		b.add(`<label>The text that you typed <textarea name="text" rows="6" dir="auto" readonly>
+{}</textarea></label>`, exact(text))
+	}
+	return b
 }
 
 // number returns a number from the query, or 0.
@@ -140,13 +153,17 @@ func (r *request) confirm(_ context.Context, q app.Question) error {
 func (r *request) ask(q app.Question) error {
 	var b fragment
 	b.warn(q.Warning)
-	b.add(`<form method="post" class="actions"><input type="hidden" name="confirmed" value="{}">`, digest(q.Warning))
+	b.add(`<form method="post" enctype="multipart/form-data" class="actions"><input type="hidden" name="confirmed" value="{}">`, digest(q.Warning))
 	for _, field := range slices.Sorted(maps.Keys(r.PostForm)) {
 		for _, value := range r.PostForm[field] {
-			b.add(`<input type="hidden" name="{}" value="{}">`, field, value)
+			b.add(`<input type="hidden" name="{}" value="{}">`, field, exact(value))
 		}
 	}
-	b.add(`<button class="primary">Yes</button><a class="button" href="{}">No</a></form>`, r.url("/"))
+	no := build(`<a class="button" href="{}">No</a>`, r.url(waitingPath))
+	if r.PostForm.Has("text") {
+		no = build(`<button name="edit" value="1">No</button>`)
+	}
+	b.add(`<button class="primary">Yes</button>{}</form>`, no)
 	return r.render(page{status: http.StatusConflict, title: q.Prompt, body: b})
 }
 
@@ -163,7 +180,7 @@ func (r *request) fail(err error) {
 	if !ok {
 		p = &problem{statusOf(err), "That did not work", explain(err)}
 	}
-	_ = r.render(page{status: p.status, title: p.title, body: build(`<p>{}</p>`, p.text)})
+	_ = r.render(page{status: p.status, title: p.title, body: build(`<p>{}</p>{}`, p.text, r.unsentText()), closed: r.sessionID != "" && r.s == nil})
 }
 
 func statusOf(err error) int {

@@ -1,5 +1,6 @@
 // Package web is the owner's page: a front end for a phone's browser that decides what waits,
-// and reads and writes conversations. It serves forms and no script.
+// and reads and writes conversations. Every guard and every action works with forms alone;
+// page.js adds drafts, live updates and local times.
 //
 // [Server.ServeHTTP] applies every guard before a page runs. The pages get their rules from
 // the packages under internal/app.
@@ -27,11 +28,19 @@ import (
 // DefaultAddress is where ace web listens by default.
 const DefaultAddress = "127.0.0.1:8766"
 
-// maxFormBytes limits a form. It is below the default limit of nginx, which is 1 MiB.
-const maxFormBytes = 512 << 10
+// maxFormBytes limits a form. It fits the longest text, even if each of its characters has four
+// bytes that are all percent-encoded. The forms with a text are multipart, so that they stay
+// below the default limit of nginx, which is 1 MiB.
+const maxFormBytes = 12*maxTextLength + 64<<10
+
+// maxTextLength is the number of characters that the schema of a text allows.
+const maxTextLength = 262144
 
 //go:embed style.css
 var style markup
+
+//go:embed page.js
+var script markup
 
 // Server serves the page of one identity. It says that the identity is locked until
 // [Server.Attach] gives it a session.
@@ -46,6 +55,9 @@ type Server struct {
 
 	mu       sync.Mutex
 	attached *attachment // nil while the identity is locked
+
+	signInMu sync.Mutex
+	recent   map[string]recentSignIn // see [request.useLink]
 }
 
 // attachment is an open identity with the work that uses it.
@@ -70,7 +82,7 @@ func CheckAddresses(address serve.Address, public serve.PublicURL) error {
 	host := "." + strings.TrimSuffix(u.Hostname(), ".")
 	shared := apperr.Usagef("--public-url needs a host name of its own, because the other pages of a host can use its session")
 	if _, notIP := netip.ParseAddr(u.Hostname()); notIP == nil || strings.HasSuffix(host, ".localhost") {
-		return apperr.Hintf(shared, "use a DNS name such as https://ace.example.com, not localhost or an IP address; for a browser on this machine, leave out --public-url")
+		return apperr.Hintf(shared, "use a DNS name such as https://ace.example.com, not localhost or an IP address; %s; for a browser on this machine, leave out --public-url", serve.TailscaleHint)
 	}
 	if strings.Trim(public.Path(), "/") != "" {
 		return apperr.Hintf(shared, "use an address without a path, such as https://ace.example.com")
@@ -80,11 +92,15 @@ func CheckAddresses(address serve.Address, public serve.PublicURL) error {
 
 // New returns a server for addresses that have passed [CheckAddresses]. public may be zero.
 func New(a *app.App, id *app.Identity, address serve.Address, public serve.PublicURL) (*Server, error) {
-	digest := sha256.Sum256([]byte(style))
+	allow := func(inline markup) string {
+		digest := sha256.Sum256([]byte(inline))
+		return "'sha256-" + base64.StdEncoding.EncodeToString(digest[:]) + "'"
+	}
 	s := &Server{
 		app: a, identity: id, public: public, site: signin.Site{Origin: address.URL("")}, origins: http.NewCrossOriginProtection(),
-		policy: "default-src 'none'; style-src 'sha256-" + base64.StdEncoding.EncodeToString(digest[:]) + "'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
-		pages:  routes(),
+		policy: "default-src 'none'; style-src " + allow(style) + "; script-src " + allow(script) +
+			"; img-src 'self'; connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
+		pages: routes(), recent: map[string]recentSignIn{},
 	}
 	if public.IsZero() {
 		return s, nil
@@ -114,6 +130,8 @@ func routes() *http.ServeMux {
 		"GET /with/{peer...}":                      (*request).showTranscript,
 		"POST /with/{peer...}":                     (*request).write,
 		"GET /files/{peer}/{id}":                   (*request).download,
+		"GET /images/{id}":                         (*request).showImage,
+		"GET " + decidedPath + "{outcome}":         (*request).showOutcome,
 		"GET /activity":                            (*request).showActivity,
 		"/":                                        func(*request) error { return errNoPage() },
 	} {
@@ -148,8 +166,21 @@ func (s *Server) Attach(session *app.Session) (detach func()) {
 	}
 }
 
-// use returns the open identity, or nil. The caller calls users.Done on it.
+// isLocked reports whether ace lock has closed the page. An identity that has since lost its
+// passphrase is never locked.
+func (s *Server) isLocked() bool {
+	if !s.identity.SignIns().IsLocked() {
+		return false
+	}
+	encrypted, err := s.identity.Store.Encrypted()
+	return encrypted || err != nil
+}
+
+// use returns the open identity, or nil while it is locked. The caller calls users.Done on it.
 func (s *Server) use() *attachment {
+	if s.isLocked() {
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.attached != nil {
@@ -166,7 +197,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, incoming *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	h.Set("Cache-Control", "no-store")
+	h.Set("Cache-Control", "no-store, no-transform") // Cloudflare would replace e-mail addresses
 	r := &request{Request: incoming, w: w, server: s, now: s.app.Now()}
 	r.fail(r.admit())
 }
@@ -180,15 +211,15 @@ func (r *request) admit() error {
 	if s.origins.Check(r.Request) != nil {
 		return errOtherSite()
 	}
+	if err := r.readForm(); err != nil { // before the session is checked, so that a refusal can return the text
+		return err
+	}
 	if secret, ok := strings.CutPrefix(r.URL.Path, signin.LinkPath); ok {
 		return r.signIn(secret)
 	}
 	path, err := r.authenticate()
 	if err != nil {
-		return err
-	}
-	if err := r.readForm(); err != nil {
-		return err
+		return r.askForLink(err, (&url.URL{Path: path, RawQuery: r.URL.RawQuery}).String())
 	}
 	if r.Method == http.MethodPost && path == "/sign-out" {
 		return r.signOut()
@@ -198,7 +229,11 @@ func (r *request) admit() error {
 	}
 	defer r.open.users.Done()
 	r.s = r.open.session
+	if r.Method == http.MethodGet && path == changesPath { // it waits, so it must not hold the endpoint
+		return r.awaitChange()
+	}
 	defer r.s.Hold()()
+	r.loadedAt = r.revision()
 	return r.route(path)
 }
 
@@ -222,10 +257,14 @@ func (r *request) route(path string) error {
 
 func (r *request) readForm() error {
 	r.Body = http.MaxBytesReader(r.w, r.Body, maxFormBytes)
-	switch err := r.ParseForm(); {
+	err := r.ParseForm()
+	if err == nil {
+		err = r.ParseMultipartForm(maxFormBytes) // with this limit, nothing is written to disk
+	}
+	switch {
 	case errors.As(err, new(*http.MaxBytesError)):
 		return &problem{http.StatusRequestEntityTooLarge, "The text is too long", "Nothing was changed. Go back and shorten the text."}
-	case err != nil:
+	case err != nil && !errors.Is(err, http.ErrNotMultipart):
 		return &problem{http.StatusBadRequest, "The form cannot be read", "Nothing was changed. Go back, reload the page and try again."}
 	}
 	return nil

@@ -2,34 +2,134 @@ package web
 
 import (
 	"errors"
+	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 
+	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/app/signin"
 )
 
-// signIn answers the URL of a link. A GET only shows a button, because messengers fetch links
-// for their previews.
+// repeatSeconds is how long a form that has signed in gets the same session again.
+const repeatSeconds = 60
+
+// recentSignIn is the result of a form that a second tap may submit again.
+type recentSignIn struct {
+	credentials signin.Credentials
+	at          int64
+}
+
+// signIn answers the URL of a link, or the form with a pasted one. A GET only shows a button,
+// because messengers fetch links for their previews.
 func (r *request) signIn(secret string) error {
 	s := r.server
 	if r.Method != http.MethodPost {
 		if err := s.identity.SignIns().CheckLink(s.site, secret, r.now); err != nil {
-			return r.signInProblem(err)
+			return r.refuseLink(err)
 		}
 		return r.render(page{title: "Sign in", body: build(`<p>This browser can then read your messages, write as you and approve what your agents write, for {} days.</p>
-<form method="post" class="actions"><button class="primary">Sign in</button></form>`, signin.SessionSeconds/86400)})
+<form method="post" class="actions">{}<button class="primary">Sign in</button></form>
+<p class="muted">The link works once. If this is not the browser that opens your notices, copy the link into that one first.</p>`, signin.SessionSeconds/86400, attemptField())})
 	}
 	// A browser that has bypassed the proxy would send the cookie to every port of this machine.
 	if origin := r.Header.Get("Origin"); s.site.Public && origin != "" && origin != s.site.Origin {
 		return &problem{http.StatusForbidden, "Wrong address", "Open the link at " + s.site.Origin + "."}
 	}
-	c, err := s.identity.SignIns().SignIn(s.site, secret, describeBrowser(r.UserAgent()), r.now)
+	if secret == "" {
+		secret = signin.SecretOf(r.PostForm.Get("link"))
+	}
+	c, err := r.useLink(secret)
 	if err != nil {
-		return r.signInProblem(err)
+		return r.refuseLink(err)
 	}
 	r.prefix = c.Prefix
 	r.setCookie(c.Cookie, signin.SessionSeconds)
-	return r.redirect(r.url("/"))
+	return r.resume()
+}
+
+// attemptField returns a secret that only the browser with this form knows.
+func attemptField() fragment {
+	return build(`<input type="hidden" name="attempt" value="{}">`, suite.Hex256(suite.RandomBytes(32)))
+}
+
+// useLink starts a session. After a double tap, a browser discards the first response with its
+// cookie, so the same form gets the same session again.
+func (r *request) useLink(secret string) (signin.Credentials, error) {
+	s, attempt := r.server, r.PostForm.Get("attempt")
+	key := digest(secret, attempt)
+	s.signInMu.Lock()
+	defer s.signInMu.Unlock()
+	maps.DeleteFunc(s.recent, func(_ string, old recentSignIn) bool { return r.now-old.at > repeatSeconds })
+	if first, ok := s.recent[key]; ok {
+		return first.credentials, nil
+	}
+	c, err := s.identity.SignIns().SignIn(s.site, secret, describeBrowser(r.UserAgent()), r.now)
+	if err == nil && attempt != "" {
+		s.recent[key] = recentSignIn{c, r.now}
+	}
+	return c, err
+}
+
+// resume leads a browser that has a session to the held message or the conversation that it
+// wanted, and otherwise to Waiting. A text that it has brought along returns to its form.
+func (r *request) resume() error {
+	next, err := url.Parse(r.PostForm.Get("next"))
+	if err != nil {
+		return r.redirect(r.url(waitingPath))
+	}
+	kept := next.Query()
+	query := []string{"thread", kept.Get("thread"), "answers", kept.Get("answers"), "from", kept.Get("from")}
+	// The paths are built anew, so that a repeated form can reach nothing that decides.
+	var show, edit string
+	if rest, ok := strings.CutPrefix(next.Path, signin.HeldPath); ok {
+		id, _, _ := strings.Cut(rest, "/")
+		show, edit = signin.HeldPath+id, signin.HeldPath+id+"/correct"
+	} else if strings.HasPrefix(next.Path, "/with/") {
+		show, edit = next.Path, next.Path
+	}
+	switch {
+	case show == "" || strings.ContainsAny(show, `.\`):
+		return r.redirect(r.url(waitingPath))
+	case r.text("text") == "":
+		return r.redirect(r.url(show, query...))
+	}
+	r.w.Header().Set("Location", r.url(edit, append(query, "edit", "1")...))
+	r.w.WriteHeader(http.StatusTemporaryRedirect) // the browser posts the form again
+	return nil
+}
+
+// refuseLink answers a link that does not work. A browser that has a session does not need it.
+func (r *request) refuseLink(cause error) error {
+	if _, err := r.authenticate(); err == nil {
+		return r.resume()
+	}
+	return r.askForLink(cause, r.PostForm.Get("next"))
+}
+
+// askForLink explains an error to a visitor who may be a stranger, and offers a field for a
+// link. It names neither the identity nor a file. next is the page that the visitor wanted.
+func (r *request) askForLink(cause error, next string) error {
+	p := page{status: http.StatusUnauthorized, title: "You are not signed in", closed: true}
+	switch {
+	case errors.Is(cause, signin.ErrLink):
+		p.status, p.title = http.StatusForbidden, "This link does not work"
+		p.body.add(`<p>A sign-in link works once, for ten minutes.</p>`)
+	case !errors.Is(cause, signin.ErrSession):
+		r.server.app.Warn("%v", cause)
+		return &problem{http.StatusInternalServerError, "The sessions cannot be read", "Run ace web sessions on your computer to see the cause."}
+	}
+	var choices fragment // of the form that has lost its session
+	for _, field := range []string{"question", "agent"} {
+		choices.add(`<input type="hidden" name="{}" value="{}">`, field, r.PostForm.Get(field))
+	}
+	p.body.add(`<p>Run <code>ace web link</code> on your computer, and paste the new link here.</p>
+<form method="post" action="{}" enctype="multipart/form-data">{}<input type="hidden" name="next" value="{}">
+<label>Sign-in link <input name="link" inputmode="url" autocapitalize="none" autocomplete="off" required></label>
+<div class="actions"><button class="primary">Sign in</button></div>{}{}</form>
+<p class="muted">If you have signed in with another browser or app, open the page there.{}</p>`,
+		signin.LinkPath, attemptField(), next, r.unsentText(), choices, when(!r.server.site.Public, ` On this computer, use the address that you have bookmarked.`))
+	return r.render(p)
 }
 
 func (r *request) signOut() error {
@@ -56,7 +156,8 @@ func (r *request) setCookie(value string, seconds int) {
 	})
 }
 
-// authenticate finds the request's session, and returns its path without the secret prefix.
+// authenticate finds the request's session. Even if it fails, it returns the path without the
+// secret prefix.
 func (r *request) authenticate() (path string, err error) {
 	s, path, prefix := r.server, r.URL.Path, ""
 	if rest, ok := strings.CutPrefix(path, signin.SessionPath); ok {
@@ -69,24 +170,10 @@ func (r *request) authenticate() (path string, err error) {
 	}
 	session, err := s.identity.SignIns().Verify(s.site, candidates, r.now)
 	if err != nil {
-		return "", r.signInProblem(err)
+		return path, err
 	}
 	r.sessionID, r.prefix = session.ID, prefix
 	return path, nil
-}
-
-// signInProblem explains an error to a visitor who may be a stranger. It names neither the
-// identity nor a file.
-func (r *request) signInProblem(err error) error {
-	const next = "Run ace web link on your computer, and open the new link in this browser."
-	switch {
-	case errors.Is(err, signin.ErrLink):
-		return &problem{http.StatusForbidden, "This link does not work", "A sign-in link works once, for ten minutes. " + next}
-	case errors.Is(err, signin.ErrSession):
-		return &problem{http.StatusUnauthorized, "You are not signed in", next}
-	}
-	r.server.app.Warn("%v", err)
-	return &problem{http.StatusInternalServerError, "The sessions cannot be read", "Run ace web sessions on your computer to see the cause."}
 }
 
 // describeBrowser returns a label such as "Safari on iPhone". It contains none of the header's text.

@@ -106,7 +106,7 @@ func (r *request) event(e rooms.Entry) fragment {
 			stated = build(`you`)
 		}
 		return build(`<article class="message"><p class="muted">Shared by {}, who says that {} wrote at {}:</p>{}</article>`,
-			name(e.Details.OtherName), stated, r.time(e.At), quote(e.SharedText()))
+			name(e.Details.OtherName), stated, r.time(e.At), foldedQuote(e.SharedText()))
 	}
 	return build(`<p class="event">{} {}</p>`, e.Sentence(), r.time(e.At))
 }
@@ -177,7 +177,8 @@ func (r *request) showTranscript() error {
 	return r.renderTranscript(k, nil)
 }
 
-// renderTranscript shows a conversation. failure, if not nil, is why the form's text was not queued.
+// renderTranscript shows a conversation. After a form, it shows only that form again, so that the
+// text is in view. failure, if not nil, is why the text was not queued.
 func (r *request) renderTranscript(k mailbox.Key, failure error) (err error) {
 	var t transcript
 	if k.RoomID() != "" {
@@ -190,14 +191,19 @@ func (r *request) renderTranscript(k mailbox.Key, failure error) (err error) {
 	}
 	var b fragment
 	if !t.about.isEmpty() {
-		b.add(`<p class="muted">{}</p>`, t.about)
+		b.add(`{}`, live("about", build(`<p class="muted">{}</p>`, t.about)))
 	}
 	p := page{section: conversationsPath, title: t.title}
-	if failure != nil { // without the messages, the cause and the text are in view
+	if failure != nil {
 		p.status = statusOf(failure)
 		b.warn(explain(failure))
-	} else if err := r.addEntries(&b, k, t); err != nil {
-		return err
+	}
+	if r.Method != http.MethodPost {
+		var entries fragment
+		if err := r.addEntries(&entries, k, t); err != nil {
+			return err
+		}
+		b.add(`<div id="entries" role="log" aria-label="Messages" data-live data-version="{}"{}>{}</div>`, version(entries), when(t.older, ` data-older`), entries)
 	}
 	form, err := r.composer(k, t)
 	if err != nil {
@@ -222,19 +228,20 @@ func (r *request) addEntries(b *fragment, k mailbox.Key, t transcript) error {
 		b.add(when(i == firstUnseen, `<p class="divider" id="new">New messages</p>`))
 		b.add(when(firstUnseen < 0 && i == len(t.entries)-1, `<div id="new"></div>`))
 		if e.event.isEmpty() {
-			b.add(`{}`, r.message(e.message))
+			b.add(`{}`, keyed(e.cursor, r.message(e.message)))
 			if i == len(t.entries)-1 && !t.newer {
-				b.add(`{}`, r.mentions(e.message))
+				b.add(`{}`, keyed("mentions", r.mentions(e.message)))
 			}
 		} else {
-			b.add(`{}`, e.event)
+			b.add(`{}`, keyed(e.cursor, e.event))
 		}
 	}
 	if t.newer {
-		b.add(`<div class="actions"><a class="button" href="{}">Newer messages</a></div>`, r.transcriptURL(k, "after", t.entries[len(t.entries)-1].cursor))
+		b.add(`{}`, keyed("newer", build(`<div class="actions"><a class="button" href="{}">Newer messages</a></div>`, r.transcriptURL(k, "after", t.entries[len(t.entries)-1].cursor))))
 	}
 	if t.unread.Late > 0 {
-		b.add(`<div class="actions"><a class="button" href="{}#new">Read {} that arrived late</a></div>`, r.transcriptURL(k, "after", string(t.unread.LateAfter)), view.Count(t.unread.Late, "older post"))
+		b.add(`{}`, keyed("late", build(`<div class="actions"><a class="button" href="{}#new">Read {} that arrived late</a></div>`,
+			r.transcriptURL(k, "after", string(t.unread.LateAfter)), view.Count(t.unread.Late, "older post"))))
 	}
 	if t.markSeen == nil || !r.isOwnVisit() {
 		return nil
@@ -248,19 +255,19 @@ func (r *request) isOwnVisit() bool {
 }
 
 func (r *request) message(m mailbox.Message) (b fragment) {
-	b.add(`<article class="message{}"><div class="row"><span>{}`, when(m.Outgoing, " own"), author(m))
+	b.add(`<article class="message{}"><div class="row"><span>{}`, when(m.Outgoing, " own"), r.author(m))
 	if m.Peer.Own {
 		b.add(` to {}`, name(m.RecipientName()))
 	}
 	b.add(` {}</span>`, r.time(m.ShownAt()))
 	if !m.Outgoing {
-		b.add(`<a href="{}#write">Answer<span class="spoken"> {}</span></a>`, r.transcriptURL(m.Key(), "answers", m.MessageID, "from", m.Peer.ID), author(m))
+		b.add(`<a href="{}#write">Answer<span class="spoken"> {}</span></a>`, r.transcriptURL(m.Key(), "answers", m.MessageID, "from", m.Peer.ID), r.author(m))
 	}
 	b.add(`</div>`)
 	if first, ok := r.answered(m); ok {
-		b.add(`<p class="muted">Answers {}: {}</p>`, author(first), preview(first))
+		b.add(`<p class="muted">Answers {}: {}</p>`, r.author(first), preview(first))
 	}
-	b.add(`{}`, r.content(m))
+	b.add(`{}`, r.content(m, foldedQuote))
 	if r.needsApproval(m) {
 		b.add(`<p><a href="{}">{}</a></p>`, r.url(signin.HeldPath+m.MessageID), sentence(r.stateText(m)))
 	} else if m.Outgoing {

@@ -1,18 +1,21 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
 // maxCards is how many items of one kind the Waiting page shows. The rest move up after a decision.
@@ -41,41 +44,53 @@ func (r *request) showWaiting() error {
 	if err != nil {
 		return err
 	}
+	var more int
 	for _, section := range []struct {
-		title string
+		kind  string
 		count int
-		card  func(i int) (fragment, error)
+		card  func(i int) (id string, card fragment, err error)
 	}{
-		{"Held messages", len(holds), func(i int) (fragment, error) {
+		{"Held message", len(holds), func(i int) (string, fragment, error) {
 			out, err := send.New(r.s).Outgoing(ctx, holds[i].MessageID)
 			if err != nil {
-				return fragment{}, err
+				return "", fragment{}, err
 			}
-			return r.heldCard(out, 3, correction{})
+			card, err := r.heldCard(out, nil)
+			return heldID(out), card, err
 		}},
-		{"Contact requests", len(requests), func(i int) (fragment, error) { return r.requestCard(requests[i]) }},
-		{"Invitations to rooms", len(invitations), func(i int) (fragment, error) { return r.invitationCard(invitations[i]) }},
-		{"Quarantine", len(withheld), func(i int) (fragment, error) { return r.withheldCard(withheld[i]) }},
-		{"Failed packets", len(packets), func(i int) (fragment, error) { return r.packetCard(packets[i]), nil }},
+		{"Contact request", len(requests), func(i int) (string, fragment, error) {
+			card, err := r.requestCard(requests[i])
+			return requests[i].From, card, err
+		}},
+		{"Invitation to a room", len(invitations), func(i int) (string, fragment, error) {
+			card, err := r.invitationCard(invitations[i])
+			return invitations[i].Room + invitations[i].Peer, card, err
+		}},
+		{"Quarantine", len(withheld), func(i int) (string, fragment, error) {
+			card, err := r.withheldCard(withheld[i])
+			return fmt.Sprint("withheld", withheld[i].Number), card, err
+		}},
+		{"Unreadable message", len(packets), func(i int) (string, fragment, error) {
+			return fmt.Sprint("packet", packets[i].ID), r.packetCard(packets[i]), nil
+		}},
 	} {
-		if section.count > 0 {
-			b.add(`<h2>{}</h2>`, section.title)
-		}
 		for i := range min(section.count, maxCards) {
-			card, err := section.card(i)
+			id, card, err := section.card(i)
 			if err != nil {
 				return err
 			}
-			b.add(`<article class="card">{}</article>`, card)
+			key := r.draftKey(id)
+			b.add(`<article class="card" data-key="{}" data-draft="{}"><p class="kind"><span>{}</span> <span class="ended">no longer waits</span></p>{}</article>`, key, key, section.kind, card)
 		}
-		if more := section.count - maxCards; more > 0 {
-			b.add(`<p class="muted">Not shown until you decide these: {} more.</p>`, more)
-		}
+		more += max(section.count-maxCards, 0)
 	}
-	if b.isEmpty() {
-		b.add(`<p class="empty">Nothing waits for you.</p>`)
+	var rest fragment
+	if more > 0 {
+		rest.add(`<p class="muted">Not shown until you decide these: {} more.</p>`, more)
+	} else if b.isEmpty() {
+		rest.add(`<p class="empty">Nothing waits for you.</p>`)
 	}
-	return r.render(page{section: waitingPath, title: "Waiting", body: b})
+	return r.render(page{section: waitingPath, title: "Waiting", body: build(`<div id="cards" data-live="append">{}</div>{}`, b, live("rest", rest))})
 }
 
 func requestDigest(q core.ContactRequest, n peers.Naming) string {
@@ -88,7 +103,7 @@ func (r *request) requestCard(q core.ContactRequest) (b fragment, err error) {
 		return b, err
 	}
 	naming, err := peers.Of(r.s).FindNaming(r.Context(), q.From)
-	b.add(`<h3>{} asks to exchange messages</h3>`, name(p.Names.Name()))
+	b.add(`<h2>{} asks to exchange messages</h2>`, name(p.Names.Name()))
 	if q.Damaged {
 		b.warn("the stored request is damaged; ask the peer to send it again")
 	}
@@ -98,10 +113,18 @@ func (r *request) requestCard(q core.ContactRequest) (b fragment, err error) {
 	b.field("Safety words", strings.Join(p.SafetyWords, " "))
 	b.field("Profile", quote(q.Profile))
 	b.field("Expires", r.time(q.ExpiresAt))
-	b.add(`</dl><form method="post" action="{}" class="actions"><input type="hidden" name="shown" value="{}">
-<button class="primary">Accept</button><button formaction="{}" class="danger">Reject</button></form>`,
-		r.url("/requests/"+q.From+"/accept"), requestDigest(q, naming), r.url("/requests/"+q.From+"/reject"))
+	b.add(`</dl><form method="post" action="{}"><input type="hidden" name="shown" value="{}">{}
+<label>Your name for this contact (optional) <input name="name" value="{}" autocapitalize="none"></label>
+<div class="actions"><button class="primary">Accept</button><button formaction="{}" class="danger">Reject</button></div></form>`,
+		r.url("/requests/"+q.From+"/accept"), requestDigest(q, naming), formID(), suggestedName(p, naming), r.url("/requests/"+q.From+"/reject"))
 	return b, err
+}
+
+// suggestedName returns a name for a peer that the owner has chosen or looked up, or "". A name of
+// the peer's own choice could be one that a rule of the policy trusts.
+func suggestedName(p peers.Profile, n peers.Naming) string {
+	handle, _, _ := strings.Cut(strings.TrimPrefix(p.Names.Handle, "@"), "@")
+	return cmp.Or(n.Name, p.Names.Petname, handle)
 }
 
 // shownRequest returns the naming of the contact request that the form decides.
@@ -126,7 +149,12 @@ func (r *request) acceptRequest() error {
 	if err != nil {
 		return err
 	}
-	if _, err := naming.Accept(r.Context(), peers.Of(r.s)); err != nil {
+	if typed := store.NormalName(userinput.Trim(r.text("name"))); typed == "" || typed == naming.Name {
+		_, err = naming.Accept(r.Context(), peers.Of(r.s))
+	} else {
+		_, err = peers.Of(r.s).AcceptRequest(r.Context(), naming.Peer, typed)
+	}
+	if err != nil {
 		return err
 	}
 	return r.decided("accepted")
@@ -152,18 +180,18 @@ func (r *request) invitations() ([]room.Invitation, error) {
 func (r *request) invitationCard(i room.Invitation) (b fragment, err error) {
 	peer, err := r.s.Mailbox().PeerNames(r.Context(), i.Peer)
 	path := "/invitations/" + i.Room + "/" + i.Peer
-	b.add(`<h3>{} invites you to a room</h3>`, name(peer.Name()))
+	b.add(`<h2>{} invites you to a room</h2>`, name(peer.Name()))
 	b.warn(rooms.Of(r.s).OwnerChange(r.Context(), i))
 	b.add(`<dl>`)
 	b.field("Room", quote(i.Title))
 	b.field("Members", quote(fmt.Sprint(i.Members)))
 	b.field("Expires", r.time(i.ExpiresAt))
 	b.add(`</dl><p>Everybody whom the room's owner adds can then write to you.</p>
-<form method="post" action="{}"><input type="hidden" name="shown" value="{}">
+<form method="post" action="{}"><input type="hidden" name="shown" value="{}">{}
 <label>Your name for the room <input name="name" value="{}" autocapitalize="none"></label>
 <label>Your name, as the members see it <input name="own" value="{}" autocapitalize="none"></label>
 <div class="actions"><button class="primary">Join</button><button formaction="{}" class="danger">Decline</button></div></form>`,
-		r.url(path+"/accept"), digest(i.Title), i.Title, peers.Of(r.s).NameForRoom(r.Context()), r.url(path+"/decline"))
+		r.url(path+"/accept"), digest(i.Title), formID(), i.Title, peers.Of(r.s).NameForRoom(r.Context()), r.url(path+"/decline"))
 	return b, err
 }
 
@@ -205,7 +233,7 @@ func (r *request) declineInvitation() error {
 func (r *request) withheldCard(w core.Withheld) (b fragment, err error) {
 	peer, err := r.s.Mailbox().PeerNames(r.Context(), w.From)
 	path := fmt.Sprint("/quarantine/", w.Number)
-	b.add(`<h3>From {}</h3>{}<p>Your policy withheld this message. If you release it, your agents and handlers receive it too.</p>
+	b.add(`<h2>From {}</h2>{}<p>Your policy withheld this message. If you release it, your agents and handlers receive it too.</p>
 <form method="post" action="{}" class="actions"><button class="primary">Release</button><button formaction="{}" class="danger">Delete</button></form>`,
 		name(peer.Name()), r.wholeContent(mailbox.Message{Peer: peer, Type: w.Type, Body: w.Body, Damaged: w.Damaged}), r.url(path+"/release"), r.url(path+"/delete"))
 	return b, err
@@ -217,7 +245,7 @@ func (r *request) packetCard(p core.Quarantined) (b fragment) {
 	if p.Unreceipted {
 		text = "It was processed, but its receipt could not be sent."
 	}
-	b.add(`<h3>Packet {}</h3><p>{}</p><dl>`, p.ID, text)
+	b.add(`<h2>Packet {}</h2><p>{}</p><dl>`, p.ID, text)
 	b.field("Failure", view.Cause(p.Code))
 	b.field("Time", r.time(p.At))
 	b.field("Claimed sender", quote(p.From))

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/peers"
@@ -18,11 +17,15 @@ var errGone = errors.New("the message that you answer has been deleted or withdr
 
 // toAnswer returns the message of a conversation that the URL asks to answer, or the zero message.
 func (r *request) toAnswer(k mailbox.Key) (mailbox.Message, error) {
-	id := r.Form.Get("answers")
+	return r.findAnswered(k, r.Form.Get("answers"), r.Form.Get("from"))
+}
+
+// findAnswered returns a received message of a conversation, or the zero message if id is "".
+func (r *request) findAnswered(k mailbox.Key, id, from string) (mailbox.Message, error) {
 	if id == "" {
 		return mailbox.Message{}, nil
 	}
-	m, err := r.s.Mailbox().Find(r.Context(), id, mailbox.Filter{Peer: r.Form.Get("from"), Received: true})
+	m, err := r.s.Mailbox().Find(r.Context(), id, mailbox.Filter{Peer: from, Received: true})
 	if isUnknown(err) || err == nil && m.Key() != k {
 		return mailbox.Message{}, errGone
 	}
@@ -36,14 +39,16 @@ func (r *request) composer(k mailbox.Key, t transcript) (b fragment, err error) 
 	if err != nil && !gone {
 		return b, err
 	}
-	b.add(`<form method="post" action="{}" class="card" id="write"><input type="hidden" name="form" value="{}">`,
-		r.transcriptURL(k, "answers", m.MessageID, "from", m.Peer.ID), suite.NewMessageID())
+	b.add(`<form method="post" action="{}" enctype="multipart/form-data" class="card" id="write" data-draft="{}">{}`,
+		r.transcriptURL(k, "answers", m.MessageID, "from", m.Peer.ID), r.draftKey(k.Peer, k.ThreadID), formID())
 	b.warn(t.obstacle)
 	if gone && r.Method != http.MethodPost { // after a form, the page starts with that cause
 		b.warn(errGone.Error())
 	}
 	if m.MessageID != "" {
-		b.add(`<p>Answers {}: {} <a href="{}#write">Cancel</a></p>`, author(m), preview(m), r.transcriptURL(k))
+		b.add(`<p>Answers {}: {} <a href="{}#write">Cancel</a></p>`, r.author(m), preview(m), r.transcriptURL(k))
+	} else {
+		b.add(`{}`, r.questionChoice(k, t))
 	}
 	if r.needsAgent(k, m.MessageID) {
 		choice, err := r.agentChoice()
@@ -54,7 +59,7 @@ func (r *request) composer(k mailbox.Key, t transcript) (b fragment, err error) 
 		t.audience = build(`that agent`)
 	}
 	b.add(`<label>To {} <textarea name="text" rows="3" dir="auto" required>
-{}</textarea></label><div class="actions"><button class="primary">Send</button></div></form>`, t.audience, r.text("text"))
+{}</textarea></label><div class="actions"><button class="primary">Send</button></div></form>`, t.audience, exact(r.text("text")))
 	return b, nil
 }
 
@@ -82,7 +87,13 @@ func (r *request) write() error {
 	if err != nil {
 		return err
 	}
+	if r.onlyEdits() {
+		return r.renderTranscript(k, nil)
+	}
 	m, err := r.toAnswer(k)
+	if err == nil && m.MessageID == "" {
+		m, err = r.chosenQuestion(k)
+	}
 	if errors.Is(err, errGone) {
 		return r.renderTranscript(k, apperr.Usagef("%v", err))
 	} else if err != nil {
@@ -95,7 +106,7 @@ func (r *request) write() error {
 		return r.renderTranscript(k, err)
 	}
 	r.attempt(out)
-	return r.redirect(r.transcriptURL(k, "agent", r.text("agent")) + "#new")
+	return r.redirect(r.transcriptURL(k, "agent", r.text("agent"), "form", r.PostForm.Get("form")) + "#new")
 }
 
 // queue stores the form's text. The same form with the same text never queues a second message.

@@ -56,5 +56,5 @@ func versionTerms(messageType string, body wire.Value) []Term {
 	if !stated {
 		return nil
 	}
-	return []Term{{VersionLabel, strconv.FormatInt(version, 10)}}
+	return []Term{{Label: VersionLabel, Value: strconv.FormatInt(version, 10)}}
 }

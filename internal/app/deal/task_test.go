@@ -23,12 +23,12 @@ func TestTaskFormsMatchTheSchemasAndShowTheVersion(t *testing.T) {
 		}
 		var want []Term
 		if _, ok := (task.Status{}).VersionFor(m.Type); ok {
-			body, want = body.With("version", wire.NewInt(7)), []Term{{"Version", "7"}}
+			body, want = body.With("version", wire.NewInt(7)), []Term{{Label: "Version", Value: "7"}}
 		} else if m.Type == task.Invite {
-			want = []Term{{"Version", "1"}}
+			want = []Term{{Label: "Version", Value: "1"}}
 		}
 		for _, field := range form.Fields {
-			want = append(want, Term{field.Label, "x"})
+			want = append(want, Term{Label: field.Label, Value: "x"})
 		}
 		if err := m.Schema.Match(body); err != nil {
 			t.Errorf("%s: %v", form.Title, err)

@@ -37,7 +37,10 @@ func matching(valid func(string) bool, want string) func(string, int64) (wire.Va
 }
 
 // Term is one labelled value of a message. Value is not sanitised.
-type Term struct{ Label, Value string }
+type Term struct {
+	Label, Value string
+	At           int64 // the Unix time that Value spells, or 0
+}
 
 // Terms lists what a commerce or task message states, in the order of its form. It leaves
 // out the reference to an earlier message.
@@ -50,15 +53,15 @@ func Terms(messageType string, body wire.Value, zone *time.Location) []Term {
 		for _, field := range f.Fields {
 			value := get(body, field.Path)
 			if text, ok := value.AsString(); ok {
-				terms = append(terms, Term{field.Label, text})
+				terms = append(terms, Term{Label: field.Label, Value: text})
 			} else if at, ok := value.AsInt(); ok {
-				terms = append(terms, Term{field.Label, time.Unix(at, 0).In(zone).Format("2006-01-02 15:04 MST")})
+				terms = append(terms, Term{field.Label, time.Unix(at, 0).In(zone).Format("2006-01-02 15:04 MST"), at})
 			}
 			body = body.Without(field.Path) // the forms of one type share fields
 		}
 	}
 	if metadata, ok := body.Get("metadata"); ok {
-		terms = append(terms, Term{"Metadata", string(metadata.Canonical())})
+		terms = append(terms, Term{Label: "Metadata", Value: string(metadata.Canonical())})
 	}
 	return terms
 }

@@ -49,7 +49,7 @@ func ParseAddress(typed string) (Address, error) {
 		return Address{}, apperr.Hintf(apperr.Usagef("%q is not an address", typed), "write it as 127.0.0.1:8765 or unix:/run/ace/mcp.sock")
 	}
 	if host = cmp.Or(host, "localhost"); !isLoopback(host) {
-		return Address{}, apperr.Hintf(apperr.Usagef("%q is not a loopback address", host), "use 127.0.0.1:%s; for other machines, put a proxy or tunnel in front of it and give its address as --public-url", port)
+		return Address{}, apperr.Hintf(apperr.Usagef("%q is not a loopback address", host), "use 127.0.0.1:%s; for other machines, put a proxy or tunnel in front of it and give its address as --public-url; %s", port, TailscaleHint)
 	}
 	if strings.EqualFold(host, "localhost") {
 		host = "127.0.0.1"

@@ -30,7 +30,7 @@ func ParsePublicURL(typed string) (PublicURL, error) {
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || !isHost(u) || strings.Trim(u.Path, hostCharacters+"~/") != "":
 		return PublicURL{}, apperr.Hintf(apperr.Usagef("%q is not an https URL in ASCII", typed), hint)
 	case u.Scheme == "http" && !isLoopback(u.Hostname()):
-		return PublicURL{}, apperr.Hintf(apperr.Usagef("%q has no TLS, so others could read the requests and their secrets", typed), "let the proxy do TLS, and use https://%s", u.Host)
+		return PublicURL{}, apperr.Hintf(apperr.Usagef("%q has no TLS, so others could read the requests and their secrets", typed), "let the proxy do TLS, and use https://%s; %s", u.Host, TailscaleHint)
 	}
 	host := strings.ToLower(u.Host)
 	if u.Scheme == "https" && u.Port() == "443" || u.Scheme == "http" && u.Port() == "80" { // browsers omit these
@@ -42,6 +42,9 @@ func ParsePublicURL(typed string) (PublicURL, error) {
 	}
 	return PublicURL{u.Scheme, host, path}, nil
 }
+
+// TailscaleHint is the next step for a person who has no domain, and has tried an IP address.
+const TailscaleHint = "without a domain, use Tailscale as ace web --help shows"
 
 const hostCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
 

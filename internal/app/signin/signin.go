@@ -28,6 +28,7 @@ const (
 	fileName    = "web.json"
 	lockName    = "web.lock"
 	version     = 1
+	linkBytes   = 16
 	maxFileSize = 1 << 20
 	lockTimeout = 10 * time.Second
 	// maxRecords limits the links, and the sessions. A new one replaces the oldest.
@@ -62,7 +63,8 @@ func (c Credentials) hash() string { return hash(c.Prefix + " " + c.Cookie) }
 
 type document struct {
 	Version  int      `json:"version"`
-	Site     Site     `json:"site"` // of the server that started last
+	Site     Site     `json:"site"`             // of the server that started last
+	Locked   bool     `json:"locked,omitempty"` // by ace lock, since that server started
 	Links    []Record `json:"links"`
 	Sessions []Record `json:"sessions"`
 }
@@ -76,7 +78,7 @@ func In(dir string) File { return File{dir} }
 
 // CreateLink returns the URL of a new sign-in link for a site, and when it expires.
 func (f File) CreateLink(site Site, now int64) (link string, expiresAt int64, err error) {
-	secret := randomHex(16)
+	secret := randomHex(linkBytes)
 	r := Record{Origin: site.Origin, SHA256: hash(secret), CreatedAt: now, ExpiresAt: now + LinkSeconds}
 	err = f.change(now, func(d *document) error {
 		d.Links = appendBounded(d.Links, r)

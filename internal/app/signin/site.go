@@ -3,6 +3,7 @@ package signin
 import (
 	"errors"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -36,7 +37,7 @@ func (f File) Reserve(site Site, now int64) (release func() error, err error) {
 		return nil, err
 	}
 	err = f.change(now, func(d *document) error {
-		d.Site = site
+		d.Site, d.Locked = site, false
 		return nil
 	})
 	if err != nil {
@@ -60,6 +61,33 @@ func (f File) Running(now int64) (site Site, ok bool, err error) {
 		return Site{}, false, err
 	}
 	return Site{}, false, lock.Release()
+}
+
+// SetLocked closes or opens the page of a running server, and reports whether one runs.
+func (f File) SetLocked(locked bool, now int64) (running bool, err error) {
+	if _, running, err = f.Running(now); !running {
+		return false, err
+	}
+	return true, f.change(now, func(d *document) error {
+		d.Locked = locked
+		return nil
+	})
+}
+
+// IsLocked reports whether [File.SetLocked] has closed the page.
+func (f File) IsLocked() bool {
+	d, _ := f.read(0) // nobody has a session if the file is unreadable
+	return d.Locked
+}
+
+// SecretOf returns the secret of a pasted link. A mail program may have wrapped the link, and a
+// messenger may have put other text around it.
+func SecretOf(pasted string) string {
+	text := strings.ToLower(strings.Join(strings.Fields(pasted), ""))
+	if _, rest, ok := strings.Cut(text, LinkPath); ok {
+		text = rest
+	}
+	return text[:min(len(text), 2*linkBytes)]
 }
 
 // NoticeURL returns the page of a held message, or the Waiting page if messageID is "". It

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
@@ -20,7 +21,8 @@ func NewLockCmd(a *command.Invocation) *cobra.Command {
 		Short: "End the effect of ace unlock",
 		Long: `Remove the key that ace unlock stored in any login, so that commands need the
 passphrase again. Programs that already run keep their keys until they exit.
-This includes the background service, ace listen and its handlers.`,
+This includes the background service, ace listen and its handlers. The page of
+ace web shows nothing until ace unlock.`,
 		Example: "  ace lock",
 	}
 	return a.Leaf(c, 0, 0, []any{lockResult{}}, func(context.Context, []string) error { return runLock(a) })
@@ -31,14 +33,19 @@ type lockResult struct {
 	Name    string `json:"name"`
 	ACEID   string `json:"ace_id"`
 	Changed bool   `json:"changed"`
+
+	pageLocked bool
 }
 
 func (r lockResult) Render(p *view.Page) {
 	if r.Changed {
 		p.Line("%s is locked.", r.Name)
-		return
+	} else {
+		p.Line("ace unlock was not in effect for %s.", r.Name)
 	}
-	p.Line("ace unlock was not in effect for %s.", r.Name)
+	if r.pageLocked {
+		p.Line("%s", "Its web page shows nothing until you run ace unlock.")
+	}
 }
 
 func runLock(a *command.Invocation) error {
@@ -61,6 +68,10 @@ func runLock(a *command.Invocation) error {
 		}
 		return apperr.Hintf(fault.Wrapf(fault.IdentityUnavailable, err, "cannot lock %s", id.Name), "%s", hint)
 	}
+	pageLocked, err := lockPage(a, id)
+	if err != nil {
+		return err
+	}
 	if source := a.ConfiguredSource(id.Name); source.Given() || len(source.Command) > 0 {
 		a.Warn("commands still get the passphrase of %s from its configured source (%s)", id.Name, source.Source)
 	}
@@ -68,7 +79,22 @@ func runLock(a *command.Invocation) error {
 		a.Warn("this sandbox or container may hide an ace unlock that you ran outside it; if you did, run ace lock there too")
 	}
 	warnOfUnlocked(a)
-	return a.Print(lockResult{id.Name, log.ACEID(), changed})
+	return a.Print(lockResult{id.Name, log.ACEID(), changed, pageLocked})
+}
+
+// lockPage closes the page of a running ace web, and reports whether it has.
+func lockPage(a *command.Invocation, id *app.Identity) (bool, error) {
+	encrypted, err := id.Store.Encrypted()
+	if err != nil {
+		return false, err
+	}
+	if encrypted {
+		return id.SignIns().SetLocked(true, a.Now())
+	}
+	if _, running, _ := id.SignIns().Running(a.Now()); running {
+		a.Warn("the web page stays open, because %s has no passphrase; to sign every browser out: %s", id.Name, a.CommandLine(id.Name, "web revoke --all"))
+	}
+	return false, nil
 }
 
 // warnOfUnlocked names the identities for which ace unlock is still in effect.

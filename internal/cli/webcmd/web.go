@@ -72,6 +72,14 @@ The server listens on this machine only. For a phone, put a proxy or tunnel with
 TLS in front of it, and give its address with --public-url. That address needs a
 host name of its own. The notices of notify.url then link to the held message.
 
+Without a domain, install Tailscale on this machine and on the phone. The second
+of these commands prints the address that the third one needs:
+
+  sudo tailscale set --operator=$USER
+  tailscale serve --bg 8766
+  ace service install web --public-url https://PC.TAILNET.ts.net
+  ace web link
+
 The server receives messages and does upkeep. While ace listen runs, the server
 reads what the listener stores. ace service install web keeps it running.`,
 		Example: `  ace web

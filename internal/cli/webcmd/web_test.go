@@ -52,12 +52,16 @@ func TestServerReceivesAndSessionsEnd(t *testing.T) {
 	p.Says(apperr.ExitUsage, "not running", "web", "link")
 	p.Says(apperr.ExitUsage, "--public-url", "web", "--http", "unix:"+p.Path("web.sock"))
 	p.Says(apperr.ExitUsage, "host name of its own", "web", "--public-url", "https://example.com/ace")
+	p.Says(apperr.ExitUsage, "Tailscale", "web", "--http", "192.0.2.1:8766")
 	server := p.Launch(nil, "ace", "--as", "bob", "web", "--http", "127.0.0.1:0")
 	server.Prints(`^http://127.0.0.1:\d+/sign-in/\w+\n$`)
 	if r := p.Try("web", "--http", "127.0.0.1:0"); r.Status == apperr.ExitOK || !strings.Contains(r.Err, "web link") {
 		t.Errorf("a second server: %+v", r)
 	}
 	first, home := signIn(t, server.Out.String())
+	if r := p.Try("lock"); unlock.Check() == nil && !strings.Contains(r.Err, "stays open") {
+		t.Errorf("ace lock without a passphrase: %+v", r)
+	}
 	p.Send("without a listener")
 	p.Eventually("the page has the message", shows(t, first, home+"conversations", "without a listener"))
 	p.Listen(nil)
@@ -113,7 +117,7 @@ func TestNoticeLinksToTheHeldMessage(t *testing.T) {
 	}
 }
 
-func TestServerWaitsForUnlock(t *testing.T) {
+func TestServerFollowsLockAndUnlock(t *testing.T) {
 	t.Parallel()
 	if err := unlock.Check(); err != nil {
 		t.Skip(err)
@@ -131,4 +135,12 @@ func TestServerWaitsForUnlock(t *testing.T) {
 	p.Must("--as", "carol", "unlock", "--passphrase-file", passphrase)
 	defer p.Must("--as", "carol", "lock")
 	p.Eventually("the page opens", shows(t, c, home, "Nothing waits"))
+	p.Must("--as", "carol", "lock")
+	if !shows(t, c, home, "Your identity is locked")() {
+		t.Error("ace lock has not locked the page")
+	}
+	p.Must("--as", "carol", "unlock", "--passphrase-file", passphrase)
+	if !shows(t, c, home, "Nothing waits")() {
+		t.Error("ace unlock has not opened the page again")
+	}
 }
