@@ -7,11 +7,18 @@ import { chromium } from "playwright-core";
 export const binary = process.argv[2];
 
 /** A small phone. @type {import("playwright-core").BrowserContextOptions} */
-export const phone = { viewport: { width: 360, height: 740 }, deviceScaleFactor: 2, isMobile: true, hasTouch: true };
+export const phone = { viewport: { width: 360, height: 740 }, deviceScaleFactor: 2, isMobile: true, hasTouch: true, locale: "en-GB" };
 
 /** Runs an ace command and returns its output. @param {...string} args @returns {Promise<string>} */
 export async function ace(...args) {
-  return (await promisify(execFile)(binary, args)).stdout.trim();
+  return (await promisify(execFile)(binary, args, { maxBuffer: 1 << 24 })).stdout.trim();
+}
+
+/** Runs an ace command as a named agent, with a text on its standard input. @param {string} agent @param {string} input @param {...string} args @returns {Promise<string>} */
+export async function asAgent(agent, input, ...args) {
+  const running = promisify(execFile)(binary, args, { env: { ...process.env, ACE_AGENT: agent } });
+  running.child.stdin.end(input);
+  return (await running).stdout.trim();
 }
 
 /** Starts an ace server and returns the first line that it prints. @param {...string} args @returns {Promise<string>} */
@@ -21,6 +28,13 @@ export function start(...args) {
     createInterface(child.stdout).once("line", resolve);
     child.once("exit", (status) => reject(new Error(`ace ${args.join(" ")} exited with ${status}`)));
   });
+}
+
+/** Opens a page of the size of a phone. Its timeout allows for a busy machine. @param {import("playwright-core").Browser} browser @param {import("playwright-core").BrowserContextOptions} options */
+export async function openPhone(browser, options = {}) {
+  const page = await browser.newPage({ ...phone, ...options });
+  page.setDefaultTimeout(180_000);
+  return page;
 }
 
 /** Starts the system's Chromium. @param {...string} args @returns {Promise<import("playwright-core").Browser>} */

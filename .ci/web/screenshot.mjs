@@ -18,6 +18,7 @@ await page.getByRole("button", { name: "Sign in" }).tap();
 await page.goto(await page.locator("article", { hasText: "To the room" }).locator("form").first().evaluate((f) => f.action.replace("/approve", "")));
 await capture("light");
 await page.getByRole("button", { name: "Approve", exact: true }).tap();
+await page.getByText("Approved.").waitFor();
 await page.getByRole("link", { name: /^Conversations/ }).tap();
 await capture("light");
 await page.getByRole("link", { name: /^team/ }).tap();
