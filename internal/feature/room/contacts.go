@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 )
 
 // Members become contacts of each other without opening a card. Each issues a permit unless
@@ -25,8 +25,6 @@ const (
 	extraForwarders = 2
 	// connectAgain is the time between two attempts to use a forwarded permit.
 	connectAgain = 10
-	// concurrentConnects keeps a silent relay from delaying the members at other relays.
-	concurrentConnects = 8
 )
 
 // Connection says whether this identity can write to a member.
@@ -57,7 +55,7 @@ func (r Rooms) Statuses(ctx context.Context, room Room) (all map[string]Status, 
 			}
 			s := Status{Connection: Introducing}
 			connected, err := tx.isConnected(m.ACEID)
-			refused, err2 := tx.isRefused(m.ACEID)
+			refused, err2 := tx.state().IsRefused(m.ACEID)
 			_, err3 := tx.Row("SELECT reported FROM room_member WHERE room = ? AND peer = ?", []any{room.ID, m.ACEID}, &s.Reported)
 			if err := cmp.Or(err, err2, err3); err != nil {
 				return err
@@ -86,24 +84,9 @@ func (tx txn) isConnected(peer string) (bool, error) {
 	return tx.Contacts().HoldsPermit(peer)
 }
 
-// isRefused reports whether the user has blocked or revoked a peer. No roster lifts that.
-func (tx txn) isRefused(peer string) (bool, error) {
-	state, err := tx.admission(peer)
-	if err != nil || state != admission.Stranger {
-		return state == admission.Blocked, err
-	}
-	revocation, revoked, err := tx.Store.Revocation(peer)
-	if err != nil || !revoked || revocation.Automatic {
-		return false, err
-	}
-	permit, issued, err := tx.Store.Permit(peer, store.PermitIssued)
-	admittedSince := issued && permit.IssuedAt > revocation.IssuedUntil
-	return err == nil && !admittedSince, err
-}
-
 // sharesRoom reports whether this identity and a peer are both members of some room.
 func (tx txn) sharesRoom(peer string) (bool, error) {
-	return tx.exists("SELECT 1 FROM room_member JOIN room ON id = room WHERE peer = ? AND NOT gone AND state = 'member'", peer)
+	return tx.Exists("SELECT 1 FROM room_member JOIN room ON id = room WHERE peer = ? AND NOT gone AND state = 'member'", peer)
 }
 
 // admit admits a member unless the user refuses it, and reports whether it is admitted.
@@ -112,7 +95,7 @@ func (tx txn) admit(peer string) (bool, error) {
 	if err != nil || state == admission.Admitted {
 		return err == nil, err
 	}
-	if refused, err := tx.isRefused(peer); err != nil || refused {
+	if refused, err := tx.state().IsRefused(peer); err != nil || refused {
 		return false, err
 	}
 	if err := tx.Contacts().Admit(peer); err != nil {
@@ -127,10 +110,10 @@ func (tx txn) welcome(room *Room, m Member) error {
 	if room.State != Joined {
 		return nil
 	}
-	if err := tx.run("UPDATE room_member SET introduce_at = ?1, rejected_at = ?1, disputes = 0 WHERE room = ?2 AND peer = ?3", tx.Now, room.ID, m.ACEID); err != nil {
+	if err := tx.Run("UPDATE room_member SET introduce_at = ?1, rejected_at = ?1, disputes = 0 WHERE room = ?2 AND peer = ?3", tx.Now, room.ID, m.ACEID); err != nil {
 		return err
 	}
-	return tx.adoptPosts(room.ID, m.ACEID)
+	return tx.posts().AdoptPosts(room.ID, m.ACEID)
 }
 
 // introduce offers a permit to each member that is due one. This identity's own row is due
@@ -139,12 +122,12 @@ func (tx txn) welcome(room *Room, m Member) error {
 func (tx txn) introduce() (overdue []Member, err error) {
 	voided, err := tx.Contacts().LackPermits() // a new signing key voids the earlier offers
 	for i := 0; err == nil && i < len(voided); i++ {
-		err = tx.run("UPDATE room_member SET introduce_at = ? WHERE peer = ? AND +introduce_at > 0", tx.Now, voided[i])
+		err = tx.Run("UPDATE room_member SET introduce_at = ? WHERE peer = ? AND +introduce_at > 0", tx.Now, voided[i])
 	}
 	if err != nil {
 		return nil, err
 	}
-	ids, err := tx.texts("SELECT DISTINCT +room FROM room_member WHERE introduce_at > 0 AND introduce_at <= ?", tx.Now)
+	ids, err := tx.Texts("SELECT DISTINCT +room FROM room_member WHERE introduce_at > 0 AND introduce_at <= ?", tx.Now)
 	for i := 0; err == nil && i < len(ids); i++ {
 		var room Room
 		var more []Member
@@ -160,7 +143,7 @@ func (tx txn) introduce() (overdue []Member, err error) {
 }
 
 func (tx txn) introduceIn(room Room) (overdue []Member, err error) {
-	due, err := tx.texts("SELECT peer FROM room_member WHERE room = ? AND introduce_at > 0 AND introduce_at <= ?", room.ID, tx.Now)
+	due, err := tx.Texts("SELECT peer FROM room_member WHERE room = ? AND introduce_at > 0 AND introduce_at <= ?", room.ID, tx.Now)
 	if err != nil {
 		return nil, err
 	}
@@ -184,7 +167,7 @@ func (tx txn) introduceIn(room Room) (overdue []Member, err error) {
 		} else if untold {
 			next, overdue = tx.Now+introduceAgain, append(overdue, m)
 		}
-		if err := tx.run("UPDATE room_member SET introduce_at = ? WHERE room = ? AND peer = ?", next, room.ID, peer); err != nil {
+		if err := tx.Run("UPDATE room_member SET introduce_at = ? WHERE room = ? AND peer = ?", next, room.ID, peer); err != nil {
 			return nil, err
 		}
 	}
@@ -193,7 +176,7 @@ func (tx txn) introduceIn(room Room) (overdue []Member, err error) {
 	}
 	forwarders, err := tx.forwarders(room, len(overdue) > 0)
 	for i := 0; err == nil && i < len(forwarders); i++ {
-		_, err = tx.send(forwarders[i], reportType, body)
+		_, err = tx.queue().Send(forwarders[i], reportType, body)
 	}
 	return overdue, err
 }
@@ -201,24 +184,17 @@ func (tx txn) introduceIn(room Room) (overdue []Member, err error) {
 // awaitsNotice reports whether the notice of a departure waits for an introduction. The peer still takes
 // both sides for members, so it seals a permit, which a lookup finds.
 func (tx txn) awaitsNotice(room, peer string) (bool, error) {
-	if hasTask, err := tx.exists("SELECT 1 FROM room_task WHERE peer = ? AND room = ?", peer, room); err != nil || !hasTask {
+	if hasTask, err := tx.queue().HasState(room, peer); err != nil || !hasTask {
 		return false, err
 	}
 	connected, err := tx.isConnected(peer)
-	refused, err2 := tx.isRefused(peer)
+	refused, err2 := tx.state().IsRefused(peer)
 	return !connected && !refused, cmp.Or(err, err2)
-}
-
-// lookUp fetches the descriptors of members. The endpoint takes a permit that one of them has
-// sealed for this identity, and needs their prekeys to seal its own. The next offer repeats a
-// lookup that fails.
-func (r Rooms) lookUp(ctx context.Context, members []Member) {
-	concurrently(len(members), func(i int) { _ = r.Endpoint.FeatureHost().Find(ctx, members[i].Relay, members[i].ACEID) })
 }
 
 // unreached returns the admitted members from whom no permit has ever arrived.
 func (tx txn) unreached() (peers []string, err error) {
-	waiting, err := tx.texts(`SELECT DISTINCT +peer FROM room_member AS m CROSS JOIN room ON id = room
+	waiting, err := tx.Texts(`SELECT DISTINCT +peer FROM room_member AS m CROSS JOIN room ON id = room
 		WHERE introduce_at > 0 AND NOT gone AND +state = 'member'
 		AND NOT EXISTS (SELECT 1 FROM permit AS p WHERE p.peer = m.peer AND direction = 'held')`)
 	if err != nil {
@@ -302,13 +278,13 @@ func (tx txn) onReport(from string, body report) error {
 			return err
 		}
 	}
-	return tx.run("UPDATE room_member SET reported = 1 WHERE room = ? AND peer = ?", room.ID, from)
+	return tx.Run("UPDATE room_member SET reported = 1 WHERE room = ? AND peer = ?", room.ID, from)
 }
 
 // forwardPermit brings a member a permit. If the owner is not the forwarder, it may be away, so
 // the member also gets the roster that lists the issuer.
 func (tx txn) forwardPermit(room Room, subject string, p permit) error {
-	if _, err := tx.send(subject, permitType, forwarded{room.ID, p}); err != nil || room.Owner == tx.self {
+	if _, err := tx.queue().Send(subject, permitType, forwarded{room.ID, p}); err != nil || room.Owner == tx.self {
 		return err
 	}
 	if state, err := tx.peerState(room.ID, subject); err != nil || state.version == room.version {
@@ -323,7 +299,7 @@ func (tx txn) onPermit(from string, body forwarded) error {
 	if err != nil || room.State != Joined || !room.Has(from) || !wire.IsACEID(body.ACEID) {
 		return err
 	}
-	return tx.run(`INSERT OR REPLACE INTO room_permit SELECT ?1, ?2, ?3, ?4, ?5, ?5
+	return tx.Run(`INSERT OR REPLACE INTO room_permit SELECT ?1, ?2, ?3, ?4, ?5, ?5
 		WHERE (SELECT count(*) FROM room_permit WHERE room = ?1 AND forwarder = ?2) < ?6`,
 		room.ID, from, body.ACEID, []byte(body.Permit), tx.Now, int64(2*MaxMembers))
 }
@@ -341,22 +317,8 @@ func (r Rooms) connect(ctx context.Context) error {
 		return err
 	}
 	failures := make([]error, len(due))
-	concurrently(len(due), func(i int) { failures[i] = r.connectWith(ctx, due[i]) })
+	roomstate.Concurrently(len(due), func(i int) { failures[i] = r.connectWith(ctx, due[i]) })
 	return errors.Join(failures...)
-}
-
-// concurrently calls f with each number below n, and waits for the calls.
-func concurrently(n int, f func(i int)) {
-	var running sync.WaitGroup
-	slots := make(chan struct{}, concurrentConnects)
-	for i := range n {
-		slots <- struct{}{}
-		running.Go(func() {
-			f(i)
-			<-slots
-		})
-	}
-	running.Wait()
 }
 
 // usablePermit matches a permit that is due, and whose issuer is a member.
@@ -365,7 +327,7 @@ const usablePermit = `try_at <= ?1 AND EXISTS (SELECT 1 FROM room_member m JOIN 
 
 // reservePermits returns the permits to use now, and postpones them for other processes.
 func (tx txn) reservePermits() (due []storedPermit, err error) {
-	if err := tx.run("DELETE FROM room_permit WHERE try_at <= ? AND stored_at <= ?", tx.Now, tx.Now-wire.MaxPermitLifetime); err != nil {
+	if err := tx.Run("DELETE FROM room_permit WHERE try_at <= ? AND stored_at <= ?", tx.Now, tx.Now-wire.MaxPermitLifetime); err != nil {
 		return nil, err
 	}
 	var p storedPermit
@@ -374,7 +336,7 @@ func (tx txn) reservePermits() (due []storedPermit, err error) {
 	if err != nil {
 		return due, err
 	}
-	return due, tx.run("UPDATE room_permit SET try_at = ?2 WHERE "+usablePermit, tx.Now, tx.Now+connectAgain)
+	return due, tx.Run("UPDATE room_permit SET try_at = ?2 WHERE "+usablePermit, tx.Now, tx.Now+connectAgain)
 }
 
 // connectWith looks up a permit's issuer and asks it for contact. The permit is kept while
@@ -398,7 +360,7 @@ func (r Rooms) connectWith(ctx context.Context, p storedPermit) error {
 		if err != nil {
 			return err
 		}
-		return tx.run("DELETE FROM room_permit WHERE room = ? AND forwarder = ? AND issuer = ? AND permit = ?", p.room, p.forwarder, p.issuer, p.text)
+		return tx.Run("DELETE FROM room_permit WHERE room = ? AND forwarder = ? AND issuer = ? AND permit = ?", p.room, p.forwarder, p.issuer, p.text)
 	})
 	if err == nil && held {
 		err = r.Endpoint.FeatureHost().Connect(ctx, p.issuer)

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
 )
 
 // The causes for which [Rooms.Delete] refuses.
@@ -59,42 +61,20 @@ func (tx txn) checkDeletable(id string) error {
 	if err != nil {
 		return err
 	}
-	pending, err := tx.pendingPosts(id)
+	pending, err := tx.posts().PendingPosts(id)
 	if len(pending) > 0 {
 		return fault.Wrapf(fault.NotPermitted, ErrPostsPending, "room %s", room.Name)
 	}
 	return err
 }
 
-// PendingPosts returns the IDs of the posts for which [Rooms.Delete] refuses.
-func (r Rooms) PendingPosts(ctx context.Context, roomID string) (ids []string, err error) {
-	err = r.view(ctx, func(tx txn) (err error) {
-		ids, err = tx.pendingPosts(roomID)
-		return err
-	})
-	return ids, err
-}
-
-// pendingPosts includes the copies that a relay has accepted, because the relay may still drop them.
-func (tx txn) pendingPosts(room string) ([]string, error) {
-	ids, err := tx.texts("SELECT DISTINCT post FROM room_copy JOIN outbox o USING (message_id) WHERE room = ? AND +o.state = 'pending'", room)
-	for i, id := range ids {
-		ids[i] = Post{Room: room, ID: id}.IDFor(tx.self)
-	}
-	return ids, err
-}
-
 func (tx txn) deleteRoom(id string) error {
+	if err := tx.posts().DeleteRoom(id); err != nil {
+		return err
+	}
 	for _, query := range []string{
-		"DELETE FROM withheld WHERE (message_id, peer) IN (SELECT message_id, peer FROM room_withheld WHERE room = ?) /* scans: a rare command */",
-		"DELETE FROM draft WHERE peer = 'room/' || ?",
 		"DELETE FROM room_departure WHERE room = ? /* scans: a rare command */",
 		"DELETE FROM room_permit WHERE room = ?",
-		"DELETE FROM room_withdrawal WHERE room = ?",
-		// Queued shares have the room's texts. Queued withdrawals stay.
-		"DELETE FROM outbox WHERE message_id IN (SELECT message_id FROM room_post_task WHERE room = ? AND type = '" + shareType + "') /* scans: a rare command */",
-		"DELETE FROM room_post_task WHERE room = ? AND type = '" + shareType + "' /* scans: a rare command */",
-		"DELETE FROM room_share_post WHERE room = ? /* scans: a rare command */",
 		"DELETE FROM room_member WHERE room = ?",
 		"DELETE FROM alias WHERE room = ?",
 		"DELETE FROM room WHERE id = ?",
@@ -103,7 +83,7 @@ func (tx txn) deleteRoom(id string) error {
 			return err
 		}
 	}
-	if err := tx.run("INSERT OR IGNORE INTO room_statement VALUES (?, ?, '', 0, '', x'')", id, slotDeleted); err != nil {
+	if err := tx.Run("INSERT OR IGNORE INTO room_statement VALUES (?, ?, '', 0, '', x'')", id, slotDeleted); err != nil {
 		return err
 	}
 	return tx.eraseStatements(id)
@@ -112,13 +92,14 @@ func (tx txn) deleteRoom(id string) error {
 // eraseStatements erases the rosters and the settled departures of others, if a room is deleted. A
 // former owner keeps its own until the room's tasks have ended, because the members may still lack them.
 func (tx txn) eraseStatements(room string) error {
-	if deleted, err := tx.isDeleted(room); err != nil || !deleted {
+	if deleted, err := tx.state().IsDeleted(room); err != nil || !deleted {
 		return err
 	}
-	sending, err := tx.exists("SELECT 1 FROM room_task WHERE room = ? /* scans: finished tasks are deleted */", room)
+	tasks, err := tx.queue().States()
 	if err != nil {
 		return err
 	}
+	sending := slices.ContainsFunc(tasks, func(t queue.Task) bool { return t.Room == room })
 	list, err := tx.statements(room)
 	for _, s := range list {
 		kept := s.slot == slotSuccession || s.key == tx.self || s.isPendingLeave() || sending && s.Signer == tx.self
@@ -127,8 +108,4 @@ func (tx txn) eraseStatements(room string) error {
 		}
 	}
 	return err
-}
-
-func (tx txn) isDeleted(room string) (bool, error) {
-	return tx.exists("SELECT 1 FROM room_statement WHERE room = ? AND slot = ?", room, slotDeleted)
 }

@@ -46,7 +46,7 @@ func (r Rooms) Doubt(ctx context.Context, room Room) (d Doubt, err error) {
 		if d.Rejecters, err = tx.rejecters(room.ID); err != nil {
 			return err
 		}
-		d.Members, err = tx.texts("SELECT peer FROM room_member WHERE room = ? AND NOT gone AND (disputes IN (?, ?) OR (peer_term, peer_number) > (?, ?))",
+		d.Members, err = tx.Texts("SELECT peer FROM room_member WHERE room = ? AND NOT gone AND (disputes IN (?, ?) OR (peer_term, peer_number) > (?, ?))",
 			room.ID, unprovenChange, otherOwner, room.version.Term, room.version.Number)
 		return err
 	})
@@ -54,7 +54,7 @@ func (r Rooms) Doubt(ctx context.Context, room Room) (d Doubt, err error) {
 }
 
 func (tx txn) rejecters(room string) ([]string, error) {
-	return tx.texts("SELECT peer FROM room_member WHERE room = ? AND NOT gone AND disputes = ?", room, rejectedPost)
+	return tx.Texts("SELECT peer FROM room_member WHERE room = ? AND NOT gone AND disputes = ?", room, rejectedPost)
 }
 
 // askRejecters compares the state with each member that has rejected a post. The member may have
@@ -73,7 +73,7 @@ func (tx txn) askRejecter(m membership) error {
 	room, _, err := tx.room(m.room)
 	canSync, err2 := tx.canSync(m.room, m.peer) // a legacy member could not end the dispute
 	if err = cmp.Or(err, err2); err == nil {
-		err = tx.run(`UPDATE room_member SET rejected_at = ?, peer_term = 0, peer_number = 0, disputes = iif(? AND disputes = 0, ?, disputes)
+		err = tx.Run(`UPDATE room_member SET rejected_at = ?, peer_term = 0, peer_number = 0, disputes = iif(? AND disputes = 0, ?, disputes)
 			WHERE room = ? AND peer = ?`, tx.Now, canSync, rejectedPost, m.room, m.peer)
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
 )
 
 // A peer may write to this identity if they share a room, or if the user has chosen the contact.
@@ -25,7 +26,7 @@ func (tx txn) markAdmitted(peer string) error {
 	if err != nil {
 		return err
 	}
-	return tx.run("INSERT INTO room_contact VALUES (?1, NOT ?2, 0, ?2) ON CONFLICT DO UPDATE SET review = NOT chosen, ends_at = 0", peer, name != "")
+	return tx.Run("INSERT INTO room_contact VALUES (?1, NOT ?2, 0, ?2) ON CONFLICT DO UPDATE SET review = NOT chosen, ends_at = 0", peer, name != "")
 }
 
 // contactChanged follows the user's decisions about a contact.
@@ -34,7 +35,7 @@ func (tx txn) contactChanged(peer string, change feature.ContactChange) error {
 	case feature.Chosen:
 		return tx.choose(peer)
 	case feature.Unblocked:
-		return tx.run("UPDATE room_member SET introduce_at = ? WHERE peer = ? AND NOT gone", tx.Now, peer)
+		return tx.Run("UPDATE room_member SET introduce_at = ? WHERE peer = ? AND NOT gone", tx.Now, peer)
 	case feature.Joining: // the link may expire before the next review
 		return tx.restartGrace(peer)
 	}
@@ -43,18 +44,18 @@ func (tx txn) contactChanged(peer string, change feature.ContactChange) error {
 
 // restartGrace makes a later review begin the grace period again.
 func (tx txn) restartGrace(peer string) error {
-	return tx.run("UPDATE room_contact SET ends_at = 0 WHERE peer = ? AND ends_at > 0", peer)
+	return tx.Run("UPDATE room_contact SET ends_at = 0 WHERE peer = ? AND ends_at > 0", peer)
 }
 
 // choose records that the user has made a peer a contact of their own. The peer need not be
 // admitted yet.
 func (tx txn) choose(peer string) error {
-	byRoom, err := tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND NOT chosen", peer)
+	byRoom, err := tx.Exists("SELECT 1 FROM room_contact WHERE peer = ? AND NOT chosen", peer)
 	if err == nil {
 		err = tx.unmark(peer)
 	}
 	if err == nil {
-		err = tx.run("INSERT INTO room_contact VALUES (?, 0, 0, 1)", peer)
+		err = tx.Run("INSERT INTO room_contact VALUES (?, 0, 0, 1)", peer)
 	}
 	if err != nil || !byRoom {
 		return err
@@ -63,10 +64,10 @@ func (tx txn) choose(peer string) error {
 }
 
 func (tx txn) unmark(peer string) error {
-	if err := tx.run("DELETE FROM room_contact WHERE peer = ?", peer); err != nil {
+	if err := tx.Run("DELETE FROM room_contact WHERE peer = ?", peer); err != nil {
 		return err
 	}
-	return tx.run("DELETE FROM room_departure WHERE peer = ?", peer)
+	return tx.Run("DELETE FROM room_departure WHERE peer = ?", peer)
 }
 
 // forget drops the user's choice of a peer. The peer stays on the rosters, and is admitted again
@@ -77,11 +78,11 @@ func (tx txn) forget(peer string) error {
 		"DELETE FROM room_contact WHERE peer = ?1 AND chosen",
 		"INSERT OR IGNORE INTO room_contact SELECT peer, 1, 0, 0 FROM room_member JOIN room ON id = room WHERE peer = ?1 AND NOT gone AND state = 'member'",
 	} {
-		if err := tx.run(query, peer); err != nil {
+		if err := tx.Run(query, peer); err != nil {
 			return err
 		}
 	}
-	return tx.run("UPDATE room_member SET introduce_at = ? WHERE peer = ?", tx.Now, peer)
+	return tx.Run("UPDATE room_member SET introduce_at = ? WHERE peer = ?", tx.Now, peer)
 }
 
 // recordDeparture remembers which contacts rest on a room until they end, and which files
@@ -91,17 +92,16 @@ func (tx txn) recordDeparture(room Room, member string) error {
 	if room.State != Joined {
 		return nil
 	}
-	if err := tx.run(`INSERT OR IGNORE INTO room_departure SELECT peer, room FROM room_member CROSS JOIN room_contact USING (peer)
+	if err := tx.Run(`INSERT OR IGNORE INTO room_departure SELECT peer, room FROM room_member CROSS JOIN room_contact USING (peer)
 			WHERE room = ?1 AND NOT gone AND NOT chosen AND ?2 IN (peer, ?3)`, room.ID, member, tx.self); err != nil {
 		return err
 	}
-	return tx.run(`INSERT OR IGNORE INTO room_arriving SELECT message_id, peer, 0, room FROM file CROSS JOIN room_member USING (peer)
-			WHERE room = ?1 AND NOT gone AND ?2 IN (peer, ?3) AND outgoing = 0 AND state = 'open'`, room.ID, member, tx.self)
+	return tx.posts().NoteArrivingFiles(room.ID, member)
 }
 
 // isFormerMember reports whether only rooms have admitted a peer, and it shares none now.
 func (tx txn) isFormerMember(peer string) (bool, error) {
-	return tx.exists(`SELECT 1 FROM room_contact WHERE peer = ?1 AND review AND NOT EXISTS (
+	return tx.Exists(`SELECT 1 FROM room_contact WHERE peer = ?1 AND review AND NOT EXISTS (
 		SELECT 1 FROM room_member JOIN room ON id = room WHERE peer = ?1 AND NOT gone AND state = 'member')`, peer)
 }
 
@@ -119,7 +119,7 @@ func (r Rooms) endContacts(ctx context.Context) error {
 	var ended []string
 	err := r.update(ctx, func(tx txn) error {
 		ended = nil
-		peers, err := tx.texts("SELECT peer FROM room_contact WHERE review = 1")
+		peers, err := tx.Texts("SELECT peer FROM room_contact WHERE review = 1")
 		for i := 0; err == nil && i < len(peers); i++ {
 			var due bool
 			if due, err = tx.review(peers[i]); due && err == nil {
@@ -141,10 +141,10 @@ func (tx txn) review(peer string) (due bool, err error) {
 	if shares, err := tx.sharesRoom(peer); err != nil {
 		return false, err
 	} else if shares {
-		if err := tx.run("UPDATE room_contact SET review = 0, ends_at = 0 WHERE peer = ?", peer); err != nil {
+		if err := tx.Run("UPDATE room_contact SET review = 0, ends_at = 0 WHERE peer = ?", peer); err != nil {
 			return false, err
 		}
-		return false, tx.run("DELETE FROM room_departure WHERE peer = ?", peer)
+		return false, tx.Run("DELETE FROM room_departure WHERE peer = ?", peer)
 	}
 	if inForce, err := tx.admissionInForce(peer); err != nil {
 		return false, err
@@ -157,21 +157,21 @@ func (tx txn) review(peer string) (due bool, err error) {
 		return false, tx.restartGrace(peer)
 	}
 	endsAt := tx.Now + graceSeconds
-	if hasTask, err := tx.exists("SELECT 1 FROM room_task WHERE peer = ?", peer); err != nil {
+	if hasTask, err := tx.queue().HasState("", peer); err != nil {
 		return false, err
 	} else if hasTask {
-		endsAt += ownerTaskSeconds
+		endsAt += queue.LongLifetime
 	}
-	if err := tx.run("UPDATE room_contact SET ends_at = ?1 WHERE peer = ?2 AND (ends_at = 0 OR ends_at > ?1)", endsAt, peer); err != nil {
+	if err := tx.Run("UPDATE room_contact SET ends_at = ?1 WHERE peer = ?2 AND (ends_at = 0 OR ends_at > ?1)", endsAt, peer); err != nil {
 		return false, err
 	}
-	return tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND ends_at <= ?", peer, tx.Now)
+	return tx.Exists("SELECT 1 FROM room_contact WHERE peer = ? AND ends_at <= ?", peer, tx.Now)
 }
 
 // awaitsOutcome reports whether this identity's invitation, acceptance or pairing with a peer
 // is unfinished.
 func (tx txn) awaitsOutcome(peer string) (bool, error) {
-	busy, err := tx.exists("SELECT 1 FROM room_invitation WHERE peer = ? AND +expires_at > ? AND (outgoing OR own_name <> '')", peer, tx.Now)
+	busy, err := tx.Exists("SELECT 1 FROM room_invitation WHERE peer = ? AND +expires_at > ? AND (outgoing OR own_name <> '')", peer, tx.Now)
 	if err != nil || busy {
 		return busy, err
 	}

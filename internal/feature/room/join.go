@@ -9,6 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/feature/room/post"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -62,19 +64,19 @@ func (tx txn) invitation(room, peer string, outgoing bool) (Invitation, bool, er
 }
 
 func (tx txn) saveInvitation(peer string, outgoing bool, body invite) error {
-	return tx.run(`INSERT INTO room_invitation (room, peer, outgoing, title, members, expires_at) VALUES (?, ?, ?, ?, ?, ?)
+	return tx.Run(`INSERT INTO room_invitation (room, peer, outgoing, title, members, expires_at) VALUES (?, ?, ?, ?, ?, ?)
 		ON CONFLICT DO UPDATE SET title = excluded.title, members = excluded.members, expires_at = excluded.expires_at`,
 		body.Room, peer, outgoing, body.Title, int64(body.Members), tx.Now+invitationSeconds)
 }
 
 func (tx txn) dropInvitation(room, peer string, outgoing bool) error {
-	return tx.run("DELETE FROM room_invitation WHERE room = ? AND peer = ? AND outgoing = ?", room, peer, outgoing)
+	return tx.Run("DELETE FROM room_invitation WHERE room = ? AND peer = ? AND outgoing = ?", room, peer, outgoing)
 }
 
 // onInvite stores an invitation. A member that gets one from its owner may have been removed.
 // One from anybody else offers a change of the owner, which only a person can accept.
 func (tx txn) onInvite(from string, body invite) error {
-	if !threadid.IsRoomID(body.Room) || !isName(body.Title) {
+	if !threadid.IsRoomID(body.Room) || !roomstate.IsName(body.Title) {
 		return fault.New(fault.InvalidBody, "the invitation has a malformed ID or title")
 	}
 	if room, _, err := tx.room(body.Room); err != nil {
@@ -139,14 +141,14 @@ func (tx txn) accept(i Invitation, name, ownName string) error {
 
 // queueAcceptance queues the answer to an invitation now, so that a refusal reaches the user.
 func (tx txn) queueAcceptance(i Invitation) error {
-	t := tx.newTask(i.Room, i.Peer, reportType)
-	if err := tx.renewTask(t); err != nil {
+	if err := tx.queue().Cancel(i.Room, i.Peer, reportType); err != nil {
 		return err
 	}
-	if err := tx.runTask(Room{ID: i.Room}, t, nil); err != nil {
+	t, err := tx.queue().Add(tx.newTask(i.Room, i.Peer, reportType))
+	if err != nil {
 		return err
 	}
-	queued, err := tx.hasTask(i.Room, i.Peer, reportType)
+	queued, err := tx.queue().Start(t, tx.taskHandler(map[string]Room{i.Room: {ID: i.Room}}))
 	state, err2 := tx.admission(i.Peer)
 	if err := cmp.Or(err, err2); err != nil || queued && state == admission.Admitted {
 		return err
@@ -160,7 +162,7 @@ func (r Rooms) Decline(ctx context.Context, i Invitation) error {
 		body := leave{Room: i.Room}
 		_, err := tx.Row("SELECT joined FROM room_invitation WHERE room = ? AND peer = ? AND NOT outgoing", []any{i.Room, i.Peer}, &body.Joined)
 		if err == nil {
-			_, err = tx.send(i.Peer, leaveType, body)
+			_, err = tx.queue().Send(i.Peer, leaveType, body)
 		}
 		if err != nil {
 			return err
@@ -205,7 +207,7 @@ func (r Rooms) TakeFailedJoins(ctx context.Context) (failed []feature.Pairing, e
 			if !p.Joining || !p.ForRoom || slices.Contains([]string{core.PairingWaiting, core.PairingPaired, core.PairingCancelled}, p.State) {
 				return true
 			}
-			known, failure := tx.exists("SELECT 1 FROM room_pairing WHERE pairing = ?", p.ID)
+			known, failure := tx.Exists("SELECT 1 FROM room_pairing WHERE pairing = ?", p.ID)
 			err = cmp.Or(err, failure)
 			return known
 		})
@@ -218,7 +220,7 @@ func (r Rooms) TakeFailedJoins(ctx context.Context) (failed []feature.Pairing, e
 		err := find(tx)
 		for _, p := range failed {
 			if err == nil {
-				err = tx.run("INSERT INTO room_pairing VALUES (?, '')", p.ID)
+				err = tx.Run("INSERT INTO room_pairing VALUES (?, '')", p.ID)
 			}
 		}
 		return err
@@ -239,7 +241,7 @@ func (tx txn) mayEnter(room string) (bool, error) {
 		return false, err
 	}
 	for _, p := range joins {
-		if spent, err := tx.exists("SELECT 1 FROM room_pairing WHERE pairing = ? AND room <> ''", p.ID); err != nil || !spent && isOpenJoin(p) {
+		if spent, err := tx.Exists("SELECT 1 FROM room_pairing WHERE pairing = ? AND room <> ''", p.ID); err != nil || !spent && isOpenJoin(p) {
 			return true, err
 		}
 	}
@@ -313,16 +315,17 @@ func (tx txn) onFirstRoster(b batch, first arrival, former Room) (Room, error) {
 		return former, err
 	}
 	// Any former member can send this roster, so it must not release the earlier posts to anybody.
-	for _, query := range []string{"DELETE FROM room_member WHERE room = ?", "UPDATE post SET earlier = 1 WHERE room = ? AND own"} {
-		if err := tx.run(query, room.ID); err != nil {
-			return former, err
-		}
+	if err := tx.posts().MarkEarlier(room.ID); err != nil {
+		return former, err
+	}
+	if err := tx.Run("DELETE FROM room_member WHERE room = ?", room.ID); err != nil {
+		return former, err
 	}
 	if err := tx.enter(&room, first); err != nil || former.State == "" || former.Owner == room.Owner {
 		return room, err
 	}
-	// Nothing proves the change of the owner. This entry protects the earlier posts; see [txn.predatesOwner].
-	return room, tx.addChange(room.ID, Entry{Kind: EntryOwner, Member: room.Owner, At: tx.changeTime(), Ref: ownerUnproven})
+	// Nothing proves the change of the owner. This entry protects the earlier posts; see [post.OwnerUnproven].
+	return room, tx.posts().AddChange(room.ID, Entry{Kind: EntryOwner, Member: room.Owner, At: tx.changeTime(), Ref: post.OwnerUnproven})
 }
 
 // inviteByRoster stores a roster that lists this identity as an invitation.
@@ -331,7 +334,7 @@ func (tx txn) inviteByRoster(from string, roster statement) error {
 		return err
 	}
 	own, _ := findMember(roster.Members, tx.self)
-	return tx.run("UPDATE room_invitation SET joined = ? WHERE room = ? AND peer = ? AND NOT outgoing", own.Joined, roster.Room, from)
+	return tx.Run("UPDATE room_invitation SET joined = ? WHERE room = ? AND peer = ? AND NOT outgoing", own.Joined, roster.Room, from)
 }
 
 // onRosterForMember spends the joins that accompany a roster. If its sender claims a room that
@@ -360,7 +363,7 @@ func (tx txn) enter(room *Room, first arrival) error {
 	for _, query := range []string{
 		"DELETE FROM room_statement WHERE room = ?", "DELETE FROM room_invitation WHERE room = ?", "UPDATE room_member SET disputes = 0 WHERE room = ?",
 	} {
-		if err := tx.run(query, room.ID); err != nil {
+		if err := tx.Run(query, room.ID); err != nil {
 			return err
 		}
 	}
@@ -373,7 +376,7 @@ func (tx txn) enter(room *Room, first arrival) error {
 		err = tx.applyRoster(room, first.statement, signature)
 	}
 	if err == nil {
-		err = tx.judgeEarlyPosts(*room)
+		err = tx.posts().JudgeEarlyPosts(room.view())
 	}
 	// A member that is a contact already could get a post before the owner's roster, and reject it.
 	for _, m := range room.Present() {

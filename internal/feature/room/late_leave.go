@@ -13,7 +13,7 @@ import (
 // on. The list of members stays as it was when this identity's membership ended. A deleted room has
 // no list, so it takes only the sender's own leave.
 func (tx txn) receiveAsFormerMember(room Room, b batch) error {
-	deleted, err := tx.isDeleted(b.room)
+	deleted, err := tx.state().IsDeleted(b.room)
 	if err != nil {
 		return err
 	}

@@ -201,20 +201,30 @@ func (tx txn) announceChoice(peer string) error {
 	if canSync, err := tx.lists(peer, syncManifest()); err != nil || canSync {
 		return err
 	}
-	_, err := tx.send(peer, keepType, keep{Asks: true})
+	_, err := tx.queue().Send(peer, keepType, keep{Asks: true})
 	return err
 }
 
 // onKeep answers a legacy peer if the contact outlasts the rooms on this side too.
 func (tx txn) onKeep(from string, body keep) error {
-	switch ends, err := tx.exists("SELECT 1 FROM room_contact WHERE peer = ? AND NOT chosen", from); {
+	switch ends, err := tx.Exists("SELECT 1 FROM room_contact WHERE peer = ? AND NOT chosen", from); {
 	case err != nil:
 		return err
 	case ends && !body.Asks:
 		return fault.New(fault.NotPermitted, "the recipient has not chosen the contact")
 	case !ends && body.Asks:
-		_, err := tx.send(from, keepType, keep{})
+		_, err := tx.queue().Send(from, keepType, keep{})
 		return err
 	}
 	return nil
+}
+
+// isLegacy reports whether a peer is known to lack the second profile.
+func (tx txn) isLegacy(room, peer string) (bool, error) {
+	raw, err := tx.Store.Descriptor(peer)
+	if err != nil || raw == nil {
+		return false, err
+	}
+	canSync, err := tx.canSync(room, peer)
+	return !canSync, err
 }

@@ -2,13 +2,11 @@ package room
 
 import (
 	_ "embed"
-	"encoding/json"
 	"sync"
 
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
 )
 
 // The IDs of the two profiles. The second adds signed statements, and is also their signing action.
@@ -80,57 +78,24 @@ type leave struct {
 	Term   int64  `json:"term,omitempty"` // of the sender's roster
 }
 
-func encode(body any) []byte {
-	text, _ := json.Marshal(body) // the bodies have only texts, integers and booleans
-	return text
-}
-
 // control handles a control message, whose body has matched its schema.
 func (tx txn) control(m feature.Message) error {
 	tx.WantTurn()
 	switch m.Type {
 	case rosterType:
-		return handle(m, tx.onRoster)
+		return queue.Handle(m, tx.onRoster)
 	case syncType:
-		return handle(m, tx.onSync)
+		return queue.Handle(m, tx.onSync)
 	case inviteType:
-		return handle(m, tx.onInvite)
+		return queue.Handle(m, tx.onInvite)
 	case reportType:
-		return handle(m, tx.onReport)
+		return queue.Handle(m, tx.onReport)
 	case permitType:
-		return handle(m, tx.onPermit)
+		return queue.Handle(m, tx.onPermit)
 	case keepType:
-		return handle(m, tx.onKeep)
+		return queue.Handle(m, tx.onKeep)
 	case leaveType:
-		return handle(m, tx.onLeave)
-	case withdrawType:
-		return handle(m, tx.onWithdraw)
-	case shareType:
-		return handle(m, func(from string, body shareBody) error { return tx.onShare(from, body, m.Withholds) })
-	case sharedType:
-		return handle(m, tx.onShared)
+		return queue.Handle(m, tx.onLeave)
 	}
-	return nil // restore returns a roster with a tag, which only earlier releases can check
-}
-
-func handle[Body any](m feature.Message, on func(from string, body Body) error) error {
-	var body Body
-	if err := json.Unmarshal(m.Body.Canonical(), &body); err != nil {
-		return fault.Wrap(fault.InvalidBody, err)
-	}
-	return on(m.Peer, body)
-}
-
-// send queues a control message. It returns "" if the peer cannot get one: it is blocked,
-// or it is no contact.
-func (tx txn) send(peer, messageType string, body any) (messageID string, err error) {
-	value, err := wire.Parse(encode(body), wire.MaxJSONDepth)
-	if err != nil {
-		return "", fault.Wrap(fault.InvalidBody, err)
-	}
-	messageID, err = tx.Queue(feature.Message{Peer: peer, Type: messageType, Body: value})
-	if fault.CodeOf(err) == fault.NotPermitted {
-		return "", nil
-	}
-	return messageID, err
+	return tx.posts().Control(m) // it ignores restore, whose tag only earlier releases can check
 }

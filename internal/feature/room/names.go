@@ -4,52 +4,20 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/feature/names"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 )
-
-const maxNameLength = 32 // code points
-
-// fold returns the form in which names are stored and compared.
-func fold(name string) string { return store.NormalName(strings.ToLower(name)) }
-
-func isWordRune(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }
-
-// IsNameRune reports whether the name of a room or a member can contain a character.
-func IsNameRune(r rune) bool {
-	invisible := unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
-	return !invisible && (isWordRune(r) || unicode.IsMark(r) || r == '-' || r == '_')
-}
-
-// isName reports whether s can name a room or a member. It allows no "/", "+", "@" or ".",
-// so that team/bob+backend and a mention at the end of a sentence have one reading.
-func isName(s string) bool {
-	first, _ := utf8.DecodeRuneInString(s)
-	return isWordRune(first) && utf8.RuneCountInString(s) <= maxNameLength && !strings.ContainsFunc(s, func(r rune) bool { return !IsNameRune(r) })
-}
 
 // nameFrom turns any text into a name: "Ann Lee" becomes "ann-lee".
 func nameFrom(text, fallback string) string {
-	words := strings.FieldsFunc(fold(text), func(r rune) bool { return !IsNameRune(r) })
-	name := []rune(strings.TrimLeftFunc(strings.Join(words, "-"), func(r rune) bool { return !isWordRune(r) }))
-	return cmp.Or(string(name[:min(len(name), maxNameLength)]), fallback)
-}
-
-// numbered returns name for n = 1, and otherwise name with the suffix -n.
-func numbered(name string, n int) string {
-	if n == 1 {
-		return name
-	}
-	stem, suffix := []rune(name), "-"+strconv.Itoa(n)
-	return string(stem[:min(len(stem), maxNameLength-len(suffix))]) + suffix
+	words := strings.FieldsFunc(roomstate.Fold(text), func(r rune) bool { return !roomstate.IsNameRune(r) })
+	name := []rune(strings.TrimLeftFunc(strings.Join(words, "-"), func(r rune) bool { return !roomstate.IsWordRune(r) }))
+	return cmp.Or(string(name[:min(len(name), roomstate.MaxNameLength)]), fallback)
 }
 
 // memberName returns the name for a member who wishes for one. A former member keeps its
@@ -60,8 +28,8 @@ func (r Room) memberName(aceID, wish string) string {
 	}
 	wish = nameFrom(wish, "member")
 	for n := 1; ; n++ {
-		if _, taken := r.Named(numbered(wish, n)); !taken && numbered(wish, n) != everybody {
-			return numbered(wish, n)
+		if _, taken := r.Named(roomstate.Numbered(wish, n)); !taken && roomstate.Numbered(wish, n) != roomstate.Everybody {
+			return roomstate.Numbered(wish, n)
 		}
 	}
 }
@@ -89,7 +57,7 @@ func (tx txn) holderOf(name, room string, isTitle bool) (string, error) {
 // isTitle reports whether a name is the title in an invitation to a room.
 func (tx txn) isTitle(name, room string) (bool, error) {
 	list, err := tx.invitations()
-	return slices.ContainsFunc(list, func(i Invitation) bool { return i.Room == room && !i.Outgoing && fold(i.Title) == name }), err
+	return slices.ContainsFunc(list, func(i Invitation) bool { return i.Room == room && !i.Outgoing && roomstate.Fold(i.Title) == name }), err
 }
 
 // chosenName checks a local name that the user has typed. room is "" if it is not known yet.
@@ -99,7 +67,7 @@ func (tx txn) chosenName(typed, room string) (string, error) {
 	if err := CheckForm(typed); err != nil {
 		return "", err
 	}
-	name := fold(typed)
+	name := roomstate.Fold(typed)
 	isTitle, err := tx.isTitle(name, room)
 	if err != nil {
 		return name, err
@@ -135,8 +103,8 @@ func (tx txn) nameOnEntry(room, wish, former string, join feature.Pairing) (stri
 		return "", err
 	}
 	for n := 1; ; n++ {
-		name := numbered(wish, n)
-		typed := name == fold(join.Room) || slices.ContainsFunc(invitations, func(i Invitation) bool { return i.Room == room && i.name == name })
+		name := roomstate.Numbered(wish, n)
+		typed := name == roomstate.Fold(join.Room) || slices.ContainsFunc(invitations, func(i Invitation) bool { return i.Room == room && i.name == name })
 		if holder, err := tx.holderOf(name, room, !typed); err != nil {
 			return "", err
 		} else if holder != "" {
@@ -150,4 +118,21 @@ func (tx txn) nameOnEntry(room, wish, former string, join feature.Pairing) (stri
 			return former, nil
 		}
 	}
+}
+
+// distinctName is [Room.memberName] for the owner, who also numbers a new name that looks like
+// another one. Members take the names of a roster as they are, so that all have the same ones.
+func (r Room) distinctName(aceID, wish string) string {
+	name := r.memberName(aceID, wish)
+	if _, known := r.Member(aceID); known {
+		return name
+	}
+	taken := map[string]bool{roomstate.Skeleton(roomstate.Everybody): true}
+	for _, m := range r.Members {
+		taken[roomstate.Skeleton(m.Name)] = true
+	}
+	for n := 2; taken[roomstate.Skeleton(name)]; n++ {
+		name = roomstate.Numbered(nameFrom(wish, "member"), n)
+	}
+	return name
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 )
 
 // The reasons of a [feature.Obstacle].
@@ -68,7 +69,7 @@ func (r Room) Namesake(former string) (Member, bool) {
 		return Member{}, false
 	}
 	// A longer name, such as mary-jane for mary, belongs to another person.
-	if other, found := r.Similar(m.Name); found && skeleton(withoutNumber(other.Name)) == skeleton(withoutNumber(m.Name)) {
+	if other, found := r.view().Similar(m.Name); found && roomstate.Skeleton(roomstate.WithoutNumber(other.Name)) == roomstate.Skeleton(roomstate.WithoutNumber(m.Name)) {
 		return other, true
 	}
 	return Member{}, false
@@ -92,7 +93,7 @@ func membershipEnded(last Room, peer string) string {
 // introductionObstacle explains why a present member cannot be reached. No pull helps if it has lost
 // its data, or if its leave was lost. That is likely only if the introduction is finished or overdue.
 func (tx txn) introductionObstacle(room Room, peer string) (feature.Obstacle, error) {
-	refused, err := tx.isRefused(peer)
+	refused, err := tx.state().IsRefused(peer)
 	connected, err2 := tx.isConnected(peer)
 	_, wasConnected, err3 := tx.Store.Permit(peer, store.PermitHeld)
 	if err := cmp.Or(err, err2, err3); err != nil || refused || connected {

@@ -12,20 +12,19 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
 // The causes of errors, for which a front end can name the next step.
 var (
 	ErrNameTaken      = errors.New("the name is taken")
-	ErrNotMember      = errors.New("you are no longer a member")
+	ErrNotMember      = roomstate.ErrNotMember
 	ErrNotOwner       = errors.New("only the owner of a room can do that")
 	ErrOwnerStays     = errors.New("a room with other members needs an owner")
 	ErrPeerLacksRooms = errors.New("the contact runs a program that has no rooms")
-	ErrOwnerRefused   = errors.New("you have blocked or revoked its owner, so you do not learn who joins or is removed")
 	ErrUnconfirmed    = errors.New("no member has confirmed the room since your backup was restored")
 	ErrChangesOwner   = errors.New("the invitation would change the owner of a room to which you belong")
-	ErrAlone          = errors.New("nobody else has joined")
 )
 
 // change commits an operation and then tries to send what it calls for. The next pull or
@@ -41,10 +40,11 @@ func (r Rooms) change(ctx context.Context, f func(txn) error) error {
 // joined returns a room to which this identity belongs. Code: not_permitted.
 func (tx txn) joined(id string) (Room, error) {
 	room, _, err := tx.room(id)
-	if err == nil && room.State != Joined {
-		err = fault.Wrapf(fault.NotPermitted, ErrNotMember, "room %s", cmp.Or(room.Name, id))
+	if err != nil {
+		return room, err
 	}
-	return room, err
+	room.ID = id
+	return room, room.view().CheckJoined()
 }
 
 // owned returns a room that this identity owns. Code: not_permitted.
@@ -282,7 +282,7 @@ func (tx txn) addUsedLink(room string, place feature.Pairing) error {
 	if err != nil {
 		return err
 	}
-	return tx.run("UPDATE room_member SET links = ?, reported = 0 WHERE room = ? AND peer = ?", strings.Join(links, " "), room, place.Peer)
+	return tx.Run("UPDATE room_member SET links = ?, reported = 0 WHERE room = ? AND peer = ?", strings.Join(links, " "), room, place.Peer)
 }
 
 // Invite offers a contact membership. A member is also sent the roster again, which repairs a
@@ -334,7 +334,7 @@ func (tx txn) inviteMember(room Room, peer string) error {
 	if err := tx.assumeVersion(room.ID, peer, version{}); err != nil {
 		return err
 	}
-	if _, err := tx.send(peer, inviteType, invite{room.ID, room.Title, min(len(room.Present()), MaxMembers)}); err != nil {
+	if _, err := tx.queue().Send(peer, inviteType, invite{room.ID, room.Title, min(len(room.Present()), MaxMembers)}); err != nil {
 		return err
 	}
 	return tx.tell(room, peer)
@@ -403,7 +403,7 @@ func (tx txn) withdrawOffers(room Room) error {
 	if _, err := tx.Contacts().CancelLinks(room.ID); err != nil {
 		return err
 	}
-	return tx.run("DELETE FROM room_invitation WHERE room = ? AND outgoing", room.ID)
+	return tx.Run("DELETE FROM room_invitation WHERE room = ? AND outgoing", room.ID)
 }
 
 // Transfer makes another member the owner. Unused links and invitations stop working. If that
@@ -488,7 +488,7 @@ func (r Rooms) Leave(ctx context.Context, roomID string) error {
 func (tx txn) takeLeaveOf(room Room, peer string) error {
 	queued, reachable, err := tx.lastPosts(room.ID, peer)
 	if err == nil && !reachable {
-		err = tx.stopCopies(room.ID, peer)
+		err = tx.posts().StopCopies(room.ID, peer)
 	}
 	for _, id := range queued { // the member refuses a post that the leave overtakes
 		if err == nil {
@@ -496,7 +496,7 @@ func (tx txn) takeLeaveOf(room Room, peer string) error {
 		}
 	}
 	// A legacy member refuses a leave that overtakes the transfer, so both are queued again.
-	unfinished, err2 := tx.hasTask(room.ID, peer, syncType)
+	unfinished, err2 := tx.queue().Has(room.ID, peer, syncType)
 	if err = cmp.Or(err, err2); err == nil && unfinished {
 		err = tx.tell(room, peer)
 	}
@@ -509,10 +509,9 @@ func (tx txn) takeLeaveOf(room Room, peer string) error {
 // lastPosts returns the pending copies for a member, and whether they can reach it after this
 // identity has left the room. Nobody is introduced to a former member.
 func (tx txn) lastPosts(room, peer string) (queued []string, reachable bool, err error) {
-	queued, err = tx.texts(`SELECT message_id FROM room_copy c JOIN outbox o USING (message_id)
-		WHERE room = ? AND c.peer = ? AND +o.state = 'pending'`, room, peer)
+	queued, err = tx.posts().PendingCopies(room, peer)
 	_, introduced, err2 := tx.Store.Permit(peer, store.PermitHeld)
-	sharesAnother, err3 := tx.exists(`SELECT 1 FROM room_member JOIN room ON id = room
+	sharesAnother, err3 := tx.Exists(`SELECT 1 FROM room_member JOIN room ON id = room
 		WHERE peer = ? AND room <> ? AND NOT gone AND state = 'member'`, peer, room)
 	return queued, introduced || sharesAnother, cmp.Or(err, err2, err3)
 }
@@ -537,8 +536,7 @@ func (r Rooms) WouldMissPosts(ctx context.Context, room Room) (peers []string, e
 // of this identity. They refuse it if they first hear of a leave from the owner.
 func (r Rooms) UnrelayedPosts(ctx context.Context, room Room) (peers []string, err error) {
 	err = r.view(ctx, func(tx txn) (err error) {
-		peers, err = tx.texts(`SELECT DISTINCT +c.peer FROM room_copy c JOIN outbox o USING (message_id)
-			WHERE room = ? AND +c.peer <> ? AND +o.state = 'pending' AND +o.relay = ''`, room.ID, room.Owner)
+		peers, err = tx.posts().Unrelayed(room.ID, room.Owner)
 		return err
 	})
 	return peers, err

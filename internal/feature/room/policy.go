@@ -3,22 +3,19 @@ package room
 import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/feature"
-	"github.com/ace-toolkit/ace/internal/feature/names"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 )
-
-// Address returns what stands for a room where the store expects an ACE ID.
-func Address(roomID string) string { return names.RoomAddress(roomID) }
 
 // covers reports whether a rule of the policy that names a room applies to a message. A post
 // belongs to its own room. Another message belongs to the rooms on which the contact rests,
 // unless the peer has a petname.
 func (tx txn) covers(name string, m feature.Message) (known, covers bool, err error) {
 	var id string
-	if known, err = tx.Row("SELECT id FROM room WHERE name = ?", []any{fold(name)}, &id); err != nil || !known {
+	if known, err = tx.Row("SELECT id FROM room WHERE name = ?", []any{roomstate.Fold(name)}, &id); err != nil || !known {
 		return false, false, err
 	}
 	if p, ok := ParsePost(m.Type, m.ThreadID); ok {
-		if isPost, err := tx.bothBelong(p.Room, m.Peer); err != nil || isPost {
+		if isPost, err := tx.state().BothBelong(p.Room, m.Peer); err != nil || isPost {
 			return true, p.Room == id, err
 		}
 	}
@@ -33,10 +30,10 @@ func (tx txn) covers(name string, m feature.Message) (known, covers bool, err er
 // link admits the peer, which is before the roster lists it. It ends with the review of the
 // contact, which is after the membership has ended.
 func (tx txn) restsOn(room, peer string) (bool, error) {
-	if member, err := tx.bothBelong(room, peer); err != nil || member {
+	if member, err := tx.state().BothBelong(room, peer); err != nil || member {
 		return member, err
 	}
-	if departed, err := tx.exists("SELECT 1 FROM room_departure WHERE peer = ? AND room = ?", peer, room); err != nil || departed {
+	if departed, err := tx.Exists("SELECT 1 FROM room_departure WHERE peer = ? AND room = ?", peer, room); err != nil || departed {
 		return departed, err
 	}
 	if rows, err := tx.Store.PairingsWith(peer); err != nil || len(rows) == 0 { // saves decoding all pairings
@@ -47,20 +44,9 @@ func (tx txn) restsOn(room, peer string) (bool, error) {
 		if l.Joining || l.Room != room || l.Peer != peer || l.WasContact || l.State != core.PairingAnswering && l.State != core.PairingPaired {
 			continue
 		}
-		if listed, err := tx.exists("SELECT 1 FROM room_pairing WHERE pairing = ?", l.ID); err != nil || !listed {
+		if listed, err := tx.Exists("SELECT 1 FROM room_pairing WHERE pairing = ?", l.ID); err != nil || !listed {
 			return err == nil, err
 		}
 	}
 	return false, err
-}
-
-// account counts a post towards the budget of its room, with its first copy that is not held.
-func (tx txn) account(m feature.Message) (account string, counted bool, err error) {
-	p, ok := ParsePost(m.Type, m.ThreadID)
-	if !ok {
-		return "", false, nil
-	}
-	counted, err = tx.exists(`SELECT 1 FROM room_copy c JOIN outbox USING (message_id)
-		WHERE room = ? AND post = ? AND message_id <> ? AND held_at = 0 AND state <> 'expired'`, p.Room, p.ID, m.ID)
-	return Address(p.Room), counted, err
 }

@@ -93,7 +93,7 @@ func (tx txn) receiveBatch(b batch) (room Room, unproven bool, err error) {
 		return room, unproven, err
 	}
 	// The receipts that follow this message may release the content of a file.
-	return room, unproven, tx.catchUp()
+	return room, unproven, tx.posts().CatchUp()
 }
 
 // publishIfOwner publishes a change that the owner has learnt from others. A new owner first
@@ -208,15 +208,15 @@ func (tx txn) settleStatements(newest statement) error {
 		s := list[i]
 		settled := s.slot == slotSuccession || s.Kind != kindLeave && s.Term < newest.Term || newest.covers(s.statement)
 		if settled && s.slot == slotRoster {
-			err = tx.run("DELETE FROM room_statement WHERE room = ? AND slot = ? AND key = ?", s.Room, s.slot, s.key)
+			err = tx.Run("DELETE FROM room_statement WHERE room = ? AND slot = ? AND key = ?", s.Room, s.slot, s.key)
 		} else {
-			err = tx.run("UPDATE room_statement SET pending = ? WHERE room = ? AND slot = ? AND key = ?", !settled, s.Room, s.slot, s.key)
+			err = tx.Run("UPDATE room_statement SET pending = ? WHERE room = ? AND slot = ? AND key = ?", !settled, s.Room, s.slot, s.key)
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return tx.run("UPDATE room_member SET disputes = 0 WHERE room = ? AND disputes IN (?, ?)", newest.Room, unprovenChange, rejectedPost)
+	return tx.Run("UPDATE room_member SET disputes = 0 WHERE room = ? AND disputes IN (?, ?)", newest.Room, unprovenChange, rejectedPost)
 }
 
 func (tx txn) applyDeparture(room *Room, s stored, signature *signed) error {

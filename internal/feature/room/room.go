@@ -1,10 +1,12 @@
 // Package room lets up to 100 identities share one conversation. docs/spec/room-profile.md
 // specifies the messages.
 //
-// One owner keeps the roster, and each author sends a copy of a post to each member. A post
-// is an ordinary text or file whose thread ID names the room, so the outbox delivers it like
-// any other message. The owner is needed only to change the membership. It signs each change,
-// so any member can pass the change on to one that has missed it; see sync.go.
+// One owner keeps the roster, and each author sends a copy of a post to each member. The owner
+// is needed only to change the membership. It signs each change, so any member can pass the
+// change on to one that has missed it; see sync.go.
+//
+// This package has the membership, and is what other packages import. It builds on the packages
+// post, mention, queue and roomstate, none of which imports it.
 //
 // The hooks and the owner's operations change the tables, and record there what must be
 // sent. [Rooms.upkeep] then sends it, so a process can be killed at any point.
@@ -17,22 +19,27 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/feature/room/post"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 )
 
 // MaxMembers limits the size of a room, including its owner.
 const MaxMembers = 100
 
 // State says whether this identity belongs to a room.
-type State string
+type State = roomstate.State
 
 // The states of a [Room].
 const (
-	Joined  State = "member"
-	Left    State = "left"
-	Removed State = "removed"
-	// Unknown is a room of which this identity has only received posts. [Rooms.List] omits it.
-	Unknown State = "unknown"
+	Joined  = roomstate.Joined
+	Left    = roomstate.Left
+	Removed = roomstate.Removed
+	Unknown = roomstate.Unknown // [Rooms.List] omits such a room
 )
+
+// Member is one entry of a roster.
+type Member = roomstate.Member
 
 // Room is a room to which this identity belongs, or once belonged.
 type Room struct {
@@ -49,26 +56,19 @@ type Room struct {
 	unconfirmed bool // see [Doubt.Restored]
 }
 
-// Member is one entry of a roster.
-type Member struct {
-	ACEID string `json:"aceId"`
-	Name  string `json:"name"` // unique in the room; untrusted
-	Relay string `json:"relay"`
-	// Joined is the number of the roster that added the member. It rises if the member
-	// joins again.
-	Joined   int64 `json:"joined"`
-	JoinedAt int64 `json:"joinedAt"` // by the owner's clock
-	Gone     bool  `json:"gone,omitempty"`
+// view returns the room as posts and mentions know it.
+func (r Room) view() roomstate.Room {
+	return roomstate.Room{ID: r.ID, Name: r.Name, Title: r.Title, State: r.State, Owner: r.Owner, Number: r.version.Number, Members: r.Members}
 }
 
 // Present returns the members who have not left or been removed.
-func (r Room) Present() (present []Member) {
-	for _, m := range r.Members {
-		if !m.Gone {
-			present = append(present, m)
-		}
-	}
-	return present
+func (r Room) Present() []Member { return r.view().Present() }
+
+// Has reports whether an identity is a present member.
+func (r Room) Has(aceID string) bool { return r.view().Has(aceID) }
+
+func findMember(members []Member, aceID string) (Member, bool) {
+	return roomstate.Room{Members: members}.Member(aceID)
 }
 
 // Member returns the present or former member with an ACE ID.
@@ -77,24 +77,9 @@ func (r Room) Member(aceID string) (Member, bool) { return findMember(r.Members,
 // Named returns the present or former member with a name, in any case. Blanks match the hyphen
 // that has replaced them.
 func (r Room) Named(name string) (Member, bool) {
-	name = strings.Join(strings.Fields(fold(name)), "-")
+	name = strings.Join(strings.Fields(roomstate.Fold(name)), "-")
 	for _, m := range r.Members {
 		if m.Name == name {
-			return m, true
-		}
-	}
-	return Member{}, false
-}
-
-// Has reports whether an identity is a present member.
-func (r Room) Has(aceID string) bool {
-	m, ok := r.Member(aceID)
-	return ok && !m.Gone
-}
-
-func findMember(members []Member, aceID string) (Member, bool) {
-	for _, m := range members {
-		if m.ACEID == aceID {
 			return m, true
 		}
 	}
@@ -115,11 +100,13 @@ func (r Rooms) Hooks() feature.Hooks {
 	return feature.Hooks{
 		Profiles: []*profile.Manifest{manifest(), syncManifest()},
 		Control:  func(tx *feature.Tx, m feature.Message) error { return r.in(tx).carriedBy(m).control(m) },
-		Discards: func(tx *feature.Tx, m feature.Message) (bool, error) { return r.in(tx).discards(m) },
+		Discards: func(tx *feature.Tx, m feature.Message) (bool, error) { return r.posts().In(tx).Discards(m) },
 		Received: func(tx *feature.Tx, m feature.Message) error { return r.in(tx).received(m) },
 		Queued:   func(tx *feature.Tx, m feature.Message) error { return r.in(tx).queued(m) },
-		Withheld: func(tx *feature.Tx, m feature.Message) error { return r.in(tx).withheld(m) },
-		Decided:  func(tx *feature.Tx, m feature.Message, d feature.Decision) error { return r.in(tx).decided(m, d) },
+		Withheld: func(tx *feature.Tx, m feature.Message) error { return r.posts().In(tx).Withheld(m) },
+		Decided: func(tx *feature.Tx, m feature.Message, d feature.Decision) error {
+			return r.posts().In(tx).Decided(m, d)
+		},
 		Obstacle: func(tx *feature.Tx, p feature.Passage) (feature.Obstacle, error) { return r.in(tx).obstacle(p) },
 		Changed: func(tx *feature.Tx, peer string, c feature.ContactChange) error {
 			return r.in(tx).contactChanged(peer, c)
@@ -128,28 +115,34 @@ func (r Rooms) Hooks() feature.Hooks {
 			if err := r.in(tx).forget(peer); err != nil || !erase {
 				return err
 			}
-			return r.in(tx).eraseSharesAndWithdrawalsOf(peer)
+			return r.in(tx).posts().ErasePeer(peer)
 		},
-		Expire:    func(tx *feature.Tx, until int64) error { return r.in(tx).expireShared(until) },
+		Expire:    func(tx *feature.Tx, until int64) error { return r.posts().In(tx).ExpireShared(until) },
 		Turn:      r.upkeep,
 		Unreached: func(tx *feature.Tx) ([]string, error) { return r.in(tx).unreached() },
 		Covers: func(tx *feature.Tx, name string, m feature.Message) (bool, bool, error) {
 			return r.in(tx).covers(name, m)
 		},
-		Account: func(tx *feature.Tx, m feature.Message) (string, bool, error) { return r.in(tx).account(m) },
+		Account: func(tx *feature.Tx, m feature.Message) (string, bool, error) { return r.posts().In(tx).Account(m) },
 	}
 }
 
 // txn is a transaction on the tables of rooms.
 type txn struct {
 	*feature.Tx
-	self       string // this identity's ACE ID
-	isList     func(string) bool
-	wakesOnAll func(Room) bool
-	sentAt     int64 // of the control message that is being applied, or 0
+	self   string // this identity's ACE ID
+	isList func(string) bool
+	rooms  Rooms
+	sentAt int64 // of the control message that is being applied, or 0
 }
 
-func (r Rooms) in(tx *feature.Tx) txn { return txn{tx, r.Endpoint.ACEID(), r.IsList, r.WakesOnAll, 0} }
+func (r Rooms) in(tx *feature.Tx) txn { return txn{tx, r.Endpoint.ACEID(), r.IsList, r, 0} }
+
+func (tx txn) state() roomstate.Tx { return roomstate.Tx{Tx: tx.Tx, Self: tx.self} }
+
+func (tx txn) queue() queue.Queue { return queue.In(tx.Tx) }
+
+func (tx txn) posts() post.Tx { return tx.rooms.posts().In(tx.Tx) }
 
 func (r Rooms) view(ctx context.Context, f func(txn) error) error {
 	return r.Endpoint.FeatureHost().View(ctx, func(tx *feature.Tx) error { return f(r.in(tx)) })
@@ -162,7 +155,7 @@ func (r Rooms) update(ctx context.Context, f func(txn) error) error {
 // List returns all rooms, ordered by name.
 func (r Rooms) List(ctx context.Context) (list []Room, err error) {
 	err = r.view(ctx, func(tx txn) error {
-		ids, err := tx.texts("SELECT id FROM room WHERE state <> 'unknown' ORDER BY name /* scans: all are listed */")
+		ids, err := tx.Texts("SELECT id FROM room WHERE state <> 'unknown' ORDER BY name /* scans: all are listed */")
 		list = make([]Room, len(ids))
 		for i := 0; err == nil && i < len(ids); i++ {
 			list[i], _, err = tx.room(ids[i])
@@ -176,7 +169,7 @@ func (r Rooms) List(ctx context.Context) (list []Room, err error) {
 func (r Rooms) Find(ctx context.Context, nameOrID string) (room Room, found bool, err error) {
 	err = r.view(ctx, func(tx txn) error {
 		id := nameOrID
-		if _, err := tx.Row("SELECT id FROM room WHERE name = ?", []any{fold(nameOrID)}, &id); err != nil {
+		if _, err := tx.Row("SELECT id FROM room WHERE name = ?", []any{roomstate.Fold(nameOrID)}, &id); err != nil {
 			return err
 		}
 		room, found, err = tx.roomOrUnknown(id)
@@ -189,7 +182,7 @@ func (r Rooms) Find(ctx context.Context, nameOrID string) (room Room, found bool
 // member first.
 func (r Rooms) Shared(ctx context.Context, peer string) (list []Room, err error) {
 	err = r.view(ctx, func(tx txn) error {
-		ids, err := tx.texts("SELECT room FROM room_member WHERE peer = ? ORDER BY gone, joined_at, room", peer)
+		ids, err := tx.Texts("SELECT room FROM room_member WHERE peer = ? ORDER BY gone, joined_at, room", peer)
 		list = make([]Room, len(ids))
 		for i := 0; err == nil && i < len(ids); i++ {
 			list[i], _, err = tx.room(ids[i])

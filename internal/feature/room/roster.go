@@ -31,7 +31,7 @@ func (v version) after(w version) bool {
 }
 
 // replaces reports whether m is newer knowledge about a member than old.
-func (m Member) replaces(old Member) bool {
+func replaces(m, old Member) bool {
 	return m.Joined > old.Joined || m.Joined == old.Joined && m.Gone && !old.Gone
 }
 
@@ -67,7 +67,7 @@ func (r Room) departure(signer string, m Member) stored {
 func (r Room) learnsFrom(members []Member) bool {
 	return slices.ContainsFunc(members, func(m Member) bool {
 		old, known := r.Member(m.ACEID)
-		return !known || m.replaces(old)
+		return !known || replaces(m, old)
 	})
 }
 
@@ -77,12 +77,12 @@ func (r Room) learnsFrom(members []Member) bool {
 func (tx txn) merge(room *Room, members []Member) error {
 	free := maxPresent - len(room.Present())
 	return tx.adopt(room, slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
-		if old, known := room.Member(m.ACEID); m.Gone || known && (!old.Gone || !m.replaces(old)) {
+		if old, known := room.Member(m.ACEID); m.Gone || known && (!old.Gone || !replaces(m, old)) {
 			return false
 		}
 		free--
 		return free < 0
-	}), Member.replaces)
+	}), replaces)
 }
 
 // replaceMembers puts the first roster of a new owner in force. It undoes whatever a former
@@ -132,7 +132,7 @@ func (tx txn) adopt(room *Room, members []Member, wins func(m, old Member) bool)
 		if err := tx.welcome(room, m); err != nil {
 			return err
 		}
-		if err := tx.run("UPDATE room_member SET catch_up = 1 WHERE room = ? AND peer = ?", room.ID, m.ACEID); err != nil {
+		if err := tx.posts().NoteJoin(room.ID, m.ACEID); err != nil {
 			return err
 		}
 	}
@@ -151,7 +151,7 @@ func (tx txn) makeSpace(room *Room, listed []Member) (bool, error) {
 	if i < 0 {
 		return false, nil
 	}
-	if err := tx.run("DELETE FROM room_member WHERE room = ? AND peer = ?", room.ID, room.Members[i].ACEID); err != nil {
+	if err := tx.Run("DELETE FROM room_member WHERE room = ? AND peer = ?", room.ID, room.Members[i].ACEID); err != nil {
 		return false, err
 	}
 	room.Members = slices.Delete(room.Members, i, i+1)
@@ -165,7 +165,7 @@ func (tx txn) upholdDeparture(room Room, m Member) (bool, error) {
 	if err != nil || !ends {
 		return false, err
 	}
-	return true, tx.run("UPDATE room_statement SET pending = 1 WHERE room = ? AND slot = ? AND key = ? AND length(signature) > 0", room.ID, s.slot, s.key)
+	return true, tx.Run("UPDATE room_statement SET pending = 1 WHERE room = ? AND slot = ? AND key = ? AND length(signature) > 0", room.ID, s.slot, s.key)
 }
 
 // departureOf returns the stored leave, or the present owner's removal, that has ended a membership.
@@ -190,18 +190,18 @@ func (tx txn) depart(room *Room, m Member, state State) error {
 	if err := tx.saveMember(room, m); err != nil || !wasPresent && m.ACEID != tx.self {
 		return err
 	}
-	if err := tx.stopCopies(room.ID, m.ACEID); err != nil {
+	if err := tx.posts().StopCopies(room.ID, m.ACEID); err != nil {
 		return err
 	}
 	if m.ACEID != tx.self {
-		if err := tx.cancelTask(room.ID, m.ACEID, syncType); err != nil { // one that removes the member is added afterwards
+		if err := tx.queue().Cancel(room.ID, m.ACEID, syncType); err != nil { // one that removes the member is added afterwards
 			return err
 		}
-		return tx.run("UPDATE room_contact SET review = 1, ends_at = 0 WHERE peer = ? AND NOT chosen", m.ACEID)
+		return tx.Run("UPDATE room_contact SET review = 1, ends_at = 0 WHERE peer = ? AND NOT chosen", m.ACEID)
 	}
 	room.State = state
 	if err := tx.saveRoom(room); err != nil {
 		return err
 	}
-	return tx.run("UPDATE room_contact SET review = 1, ends_at = 0 WHERE NOT chosen AND peer IN (SELECT peer FROM room_member WHERE room = ? AND NOT gone)", room.ID)
+	return tx.Run("UPDATE room_contact SET review = 1, ends_at = 0 WHERE NOT chosen AND peer IN (SELECT peer FROM room_member WHERE room = ? AND NOT gone)", room.ID)
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -38,7 +40,7 @@ type statement struct {
 
 // text returns the canonical JSON, which is what the signature covers.
 func (s statement) text() ([]byte, error) {
-	v, err := wire.Parse(encode(s), wire.MaxJSONDepth)
+	v, err := wire.Parse(queue.Encode(s), wire.MaxJSONDepth)
 	if err != nil {
 		return nil, fault.Wrap(fault.InvalidBody, err)
 	}
@@ -65,7 +67,7 @@ func (s statement) check() error {
 	ids, names, present := map[string]bool{}, map[string]bool{}, 0
 	for i, m := range s.Members {
 		validRelay := m.Relay == "" || wire.CheckRelayURL(m.Relay, wire.Development) == nil
-		if !wire.IsACEID(m.ACEID) || ids[m.ACEID] || !isName(m.Name) || names[m.Name] || !validRelay || m.Joined < 0 || m.Joined > s.Number || m.JoinedAt < 0 {
+		if !wire.IsACEID(m.ACEID) || ids[m.ACEID] || !roomstate.IsName(m.Name) || names[m.Name] || !validRelay || m.Joined < 0 || m.Joined > s.Number || m.JoinedAt < 0 {
 			return fault.New(fault.InvalidBody, "members[%d] is malformed or repeated", i)
 		}
 		ids[m.ACEID], names[m.Name] = true, true
@@ -76,7 +78,7 @@ func (s statement) check() error {
 	var valid bool
 	switch n := len(s.Members); s.Kind {
 	case kindRoster:
-		valid = isName(s.Title) && s.has(s.Signer) && present <= maxPresent && n <= maxEntries
+		valid = roomstate.IsName(s.Title) && s.has(s.Signer) && present <= maxPresent && n <= maxEntries
 	case kindTransfer:
 		valid = s.Title == "" && n >= 1 && n <= maxSuccessors && present == n && s.Members[0].ACEID != s.Signer && s.Term > 0
 	case kindRemoval, kindLeave:
@@ -104,7 +106,7 @@ func (s statement) ends(m Member) bool {
 func (s statement) covers(earlier statement) bool {
 	return !slices.ContainsFunc(earlier.Members, func(m Member) bool {
 		now, ok := findMember(s.Members, m.ACEID)
-		return !ok || m.replaces(now) && (earlier.Kind != kindLeave || earlier.ends(now))
+		return !ok || replaces(m, now) && (earlier.Kind != kindLeave || earlier.ends(now))
 	})
 }
 
@@ -180,9 +182,9 @@ func (tx txn) saveStatement(s stored, signature *signed) error {
 	}
 	proof := []byte{}
 	if signature != nil {
-		proof = encode(signature)
+		proof = queue.Encode(signature)
 	}
-	return tx.run("INSERT OR REPLACE INTO room_statement VALUES (?, ?, ?, ?, ?, coalesce(?, x''))", s.Room, s.slot, s.key, s.pending, string(text), proof)
+	return tx.Run("INSERT OR REPLACE INTO room_statement VALUES (?, ?, ?, ?, ?, coalesce(?, x''))", s.Room, s.slot, s.key, s.pending, string(text), proof)
 }
 
 func (tx txn) queryStatements(query string, args ...any) (list []stored, err error) {

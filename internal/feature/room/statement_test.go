@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
@@ -69,7 +70,7 @@ func FuzzStatement(f *testing.F) {
 // FuzzRoster is FuzzStatement for the roster of the first profile.
 func FuzzRoster(f *testing.F) {
 	r := exampleRoom()
-	f.Add(encode(legacyRoster{Room: r.ID, Title: r.Title, Owner: r.Owner, version: r.version, Members: r.Members}))
+	f.Add(queue.Encode(legacyRoster{Room: r.ID, Title: r.Title, Owner: r.Owner, version: r.version, Members: r.Members}))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var roster legacyRoster
 		if json.Unmarshal(text, &roster) != nil {

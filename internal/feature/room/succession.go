@@ -67,7 +67,7 @@ func (tx txn) passOverLeavers(room *Room, ownerFollows bool) error {
 			return nil
 		}
 		ownerFollows = false // it does not concern the substitute
-		if err := tx.run(`INSERT OR REPLACE INTO room_statement SELECT room, ?, ?, 1, text, signature FROM room_statement
+		if err := tx.Run(`INSERT OR REPLACE INTO room_statement SELECT room, ?, ?, 1, text, signature FROM room_statement
 			WHERE room = ? AND slot = ? AND key = ?`, slotSuccession, decimal(room.version.Term+1), room.ID, left.slot, left.key); err != nil {
 			return err
 		}
@@ -113,7 +113,7 @@ func (tx txn) returnToTransfer(room *Room, b batch, term int64) error {
 	if err != nil || signature == nil {
 		return err
 	}
-	if err := tx.run("DELETE FROM room_statement WHERE room = ? AND slot = ?", room.ID, slotRoster); err != nil {
+	if err := tx.Run("DELETE FROM room_statement WHERE room = ? AND slot = ?", room.ID, slotRoster); err != nil {
 		return err
 	}
 	if err := tx.saveStatement(stored{b.list[i].statement, slotRoster, decimal(transfer.Number), false}, signature); err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -40,12 +41,12 @@ func (tx txn) peerState(room, peer string) (p peerState, err error) {
 
 // assumeVersion records the version that a member has, without a sync that states it.
 func (tx txn) assumeVersion(room, peer string, v version) error {
-	return tx.run("UPDATE room_member SET peer_term = ?, peer_number = ?, stated = '' WHERE room = ? AND peer = ?", v.Term, v.Number, room, peer)
+	return tx.Run("UPDATE room_member SET peer_term = ?, peer_number = ?, stated = '' WHERE room = ? AND peer = ?", v.Term, v.Number, room, peer)
 }
 
 // tell has the current state sent to a present or former member, in place of an earlier one.
 func (tx txn) tell(room Room, peer string) error {
-	return tx.renewTask(task{membership: membership{room.ID, peer}, kind: syncType, expiresAt: tx.expiryFor(room, peer)})
+	return tx.renewTask(queue.Task{Room: room.ID, Peer: peer, Kind: syncType, ExpiresAt: tx.expiryFor(room, peer)})
 }
 
 // tellOnce is tell, unless the current state is already on its way.
@@ -57,12 +58,12 @@ func (tx txn) tellOnce(room Room, peer string) error {
 	if p.told != room.digest() {
 		return tx.tell(room, peer)
 	}
-	return tx.ensureTask(task{membership: membership{room.ID, peer}, kind: syncType, expiresAt: tx.expiryFor(room, peer)})
+	return tx.ensureTask(queue.Task{Room: room.ID, Peer: peer, Kind: syncType, ExpiresAt: tx.expiryFor(room, peer)})
 }
 
 // tellDeparture has a peer told that this identity is no longer a member.
 func (tx txn) tellDeparture(room Room, peer string) error {
-	return tx.renewTask(task{membership: membership{room.ID, peer}, kind: leaveType, expiresAt: tx.expiryFor(room, peer)})
+	return tx.renewTask(queue.Task{Room: room.ID, Peer: peer, Kind: leaveType, ExpiresAt: tx.expiryFor(room, peer)})
 }
 
 func (tx txn) onSync(from string, body syncBody) error {
@@ -81,12 +82,12 @@ func (tx txn) onSync(from string, body syncBody) error {
 	_, known := room.Member(from)
 	switch {
 	case err == nil && body.Digest == "" && unproven: // the sender may lack the proof of this identity's departure
-		return tx.run("UPDATE room_member SET disputes = ? WHERE room = ? AND peer = ? AND NOT gone AND disputes <> ?", unprovenChange, room.ID, from, otherOwner)
+		return tx.Run("UPDATE room_member SET disputes = ? WHERE room = ? AND peer = ? AND NOT gone AND disputes <> ?", unprovenChange, room.ID, from, otherOwner)
 	case err != nil || body.Digest == "":
 		return err
 	case room.State != Joined:
 		// After a restore, the sender lacks transfers that it was known to have.
-		err := tx.run("UPDATE room_member SET peer_term = ?, peer_number = ? WHERE room = ? AND peer = ?", body.Term, body.Number, body.Room, from)
+		err := tx.Run("UPDATE room_member SET peer_term = ?, peer_number = ? WHERE room = ? AND peer = ?", body.Term, body.Number, body.Room, from)
 		if err == nil && body.Owner == tx.self {
 			err = tx.declineTransfer(b, body.Term)
 		}
@@ -115,7 +116,7 @@ func (tx txn) onSync(from string, body syncBody) error {
 	case unproven || body.Owner != room.Owner && insists:
 		disputes = unprovenChange
 	}
-	if err := tx.run("UPDATE room_member SET peer_term = ?, peer_number = ?, stated = ?, disputes = ? WHERE room = ? AND peer = ?",
+	if err := tx.Run("UPDATE room_member SET peer_term = ?, peer_number = ?, stated = ?, disputes = ? WHERE room = ? AND peer = ?",
 		body.Term, body.Number, body.Digest, disputes, room.ID, from); err != nil {
 		return err
 	}
@@ -192,7 +193,7 @@ func (tx txn) compare(room Room, peer string, number int64) error {
 
 // offerPending passes on the statements that no roster shows yet, once for each state.
 func (tx txn) offerPending(room Room, peer string) error {
-	pending, err := tx.exists("SELECT 1 FROM room_statement WHERE room = ? AND pending", room.ID)
+	pending, err := tx.Exists("SELECT 1 FROM room_statement WHERE room = ? AND pending", room.ID)
 	if err != nil || !pending {
 		return err
 	}
@@ -207,7 +208,7 @@ func (tx txn) startComparisons() error {
 	if err := tx.noteRestore(); err != nil {
 		return err
 	}
-	ids, err := tx.texts("SELECT DISTINCT room FROM room_statement WHERE pending /* scans: only pending statements */")
+	ids, err := tx.Texts("SELECT DISTINCT room FROM room_statement WHERE pending /* scans: only pending statements */")
 	for i := 0; err == nil && i < len(ids); i++ {
 		var room Room
 		if room, _, err = tx.room(ids[i]); err == nil && room.State == Joined && room.Has(room.Owner) {
@@ -253,10 +254,10 @@ func (tx txn) noteRestore() error {
 	if restored, err := tx.Store.TakeRestored(); err != nil || !restored {
 		return err
 	}
-	if err := tx.run("DELETE FROM room_invitation WHERE outgoing /* scans: once after a restore */"); err != nil {
+	if err := tx.Run("DELETE FROM room_invitation WHERE outgoing /* scans: once after a restore */"); err != nil {
 		return err
 	}
-	ids, err := tx.texts("SELECT id FROM room WHERE state = 'member' /* scans: once after a restore */")
+	ids, err := tx.Texts("SELECT id FROM room WHERE state = 'member' /* scans: once after a restore */")
 	for _, id := range ids {
 		var room Room
 		if err == nil {
@@ -264,7 +265,7 @@ func (tx txn) noteRestore() error {
 		}
 		present := room.Present()
 		if err == nil {
-			err = tx.run("UPDATE room SET unconfirmed = ? WHERE id = ?", len(present) > 1, id)
+			err = tx.Run("UPDATE room SET unconfirmed = ? WHERE id = ?", len(present) > 1, id)
 		}
 		for _, m := range present {
 			if err == nil && (room.Owner == tx.self || room.Owner == m.ACEID) {
@@ -280,5 +281,5 @@ func (tx txn) confirm(room Room) error {
 	if !room.unconfirmed {
 		return nil
 	}
-	return tx.run("UPDATE room SET unconfirmed = 0 WHERE id = ?", room.ID)
+	return tx.Run("UPDATE room SET unconfirmed = 0 WHERE id = ?", room.ID)
 }

@@ -1,19 +1,5 @@
 package room
 
-func (tx txn) run(query string, args ...any) error {
-	_, err := tx.Exec(query, args...)
-	return err
-}
-
-func (tx txn) exists(query string, args ...any) (bool, error) { return tx.Row(query, args, new(int64)) }
-
-// texts returns the only column of a query.
-func (tx txn) texts(query string, args ...any) (all []string, err error) {
-	var text string
-	err = tx.Rows(query, args, func() error { all = append(all, text); return nil }, &text)
-	return all, err
-}
-
 // membership names a peer in a room.
 type membership struct{ room, peer string }
 
@@ -32,9 +18,7 @@ func (tx txn) room(id string) (r Room, found bool, err error) {
 		return r, false, err
 	}
 	r.State = State(state)
-	var m Member
-	err = tx.Rows("SELECT peer, name, relay, joined, joined_at, gone FROM room_member WHERE room = ? ORDER BY joined, peer", []any{id},
-		func() error { r.Members = append(r.Members, m); return nil }, &m.ACEID, &m.Name, &m.Relay, &m.Joined, &m.JoinedAt, &m.Gone)
+	r.Members, err = tx.state().Members(id)
 	return r, true, err
 }
 
@@ -43,20 +27,20 @@ func (tx txn) saveRoom(r *Room) error {
 	if err := tx.recordOwner(*r); err != nil {
 		return err
 	}
-	err := tx.run(`INSERT INTO room VALUES (?, ?, ?, ?, ?, ?, ?, ?, 0) ON CONFLICT (id) DO UPDATE SET name = excluded.name,
+	err := tx.Run(`INSERT INTO room VALUES (?, ?, ?, ?, ?, ?, ?, ?, 0) ON CONFLICT (id) DO UPDATE SET name = excluded.name,
 		title = excluded.title, state = excluded.state, owner = excluded.owner, term = excluded.term, number = excluded.number,
 		roster_term = excluded.roster_term`,
 		r.ID, r.Name, r.Title, string(r.State), r.Owner, r.version.Term, r.version.Number, r.rosterTerm)
 	if err != nil {
 		return err
 	}
-	if err := tx.run("DELETE FROM alias WHERE room = ?", r.ID); err != nil {
+	if err := tx.Run("DELETE FROM alias WHERE room = ?", r.ID); err != nil {
 		return err
 	}
-	if err := tx.run("INSERT INTO alias VALUES (?, ?, 0, ?)", r.Name, Address(r.ID), r.ID); err != nil {
+	if err := tx.Run("INSERT INTO alias VALUES (?, ?, 0, ?)", r.Name, Address(r.ID), r.ID); err != nil {
 		return err
 	}
-	return tx.run(insertAliases, r.ID)
+	return tx.Run(insertAliases, r.ID)
 }
 
 // insertAliases gives the members of a room the names ROOM/MEMBER.
@@ -76,11 +60,11 @@ func (tx txn) saveMember(r *Room, m Member) error {
 		r.Members = append(r.Members, m)
 	}
 	r.Members[i] = m
-	err := tx.run(`INSERT INTO room_member (room, peer, name, relay, joined, joined_at, gone) VALUES (?, ?, ?, ?, ?, ?, ?)
+	err := tx.Run(`INSERT INTO room_member (room, peer, name, relay, joined, joined_at, gone) VALUES (?, ?, ?, ?, ?, ?, ?)
 		ON CONFLICT DO UPDATE SET relay = excluded.relay, joined = excluded.joined, joined_at = excluded.joined_at, gone = excluded.gone`,
 		r.ID, m.ACEID, m.Name, m.Relay, m.Joined, m.JoinedAt, m.Gone)
 	if err != nil {
 		return err
 	}
-	return tx.run(insertAliases+" AND peer = ?2", r.ID, m.ACEID)
+	return tx.Run(insertAliases+" AND peer = ?2", r.ID, m.ACEID)
 }

@@ -122,7 +122,7 @@ func TestTheAuthorAndTheOwnerWithdrawAPost(t *testing.T) {
 	settle(team...)
 	for _, u := range team {
 		u.wantHistory("withdrawn by bob", "withdrawn by ann", "post by bob")
-		if n := u.count("room_post_task"); n != 0 || !u.withdraw(posts[0], bob).Repeated {
+		if n := u.count("room_task WHERE body <> ''"); n != 0 || !u.withdraw(posts[0], bob).Repeated {
 			t.Errorf("%s has %d tasks, or has withdrawn a post twice", u.name, n)
 		}
 	}
@@ -231,7 +231,7 @@ func TestTheUserIsToldOfAnUnconfirmedWithdrawal(t *testing.T) {
 		"the author leaves":     {then: func(_, bob, _ *user) { bob.leave() }, days: 9},
 		"the task expires": {then: func(_, bob, _ *user) { // bob's keys do not last 400 days
 			bob.must(bob.FeatureHost().Update(bob.t.Context(), func(tx *feature.Tx) error {
-				return errOf(tx.Exec("UPDATE room_post_task SET expires_at = ?", tx.Now+day))
+				return errOf(tx.Exec("UPDATE room_task SET expires_at = ? WHERE body <> ''", tx.Now+day))
 			}))
 		}, days: 9},
 		"the member is erased": {then: func(_, bob, cat *user) { bob.must(errOf(bob.EraseContact(bob.t.Context(), cat.ACEID()))) }},
@@ -258,7 +258,7 @@ func TestTheUserIsToldOfAnUnconfirmedWithdrawal(t *testing.T) {
 			} else if n := bob.count("news WHERE code GLOB '*may keep the post*'"); n != 1 {
 				t.Errorf("bob has %d notices", n)
 			}
-			if n := bob.count("room_post_task"); n != 0 {
+			if n := bob.count("room_task WHERE body <> ''"); n != 0 {
 				t.Errorf("bob has %d tasks", n)
 			}
 		})
@@ -445,7 +445,7 @@ func TestALargeShareArrivesInParts(t *testing.T) {
 	cat := ann.admit("cat")
 	w.now.Add(1)
 	ann.share(cat, room.MaxShare)
-	if parts := ann.count("room_post_task WHERE type GLOB '*share:2'"); parts != 2 {
+	if parts := ann.count("room_task WHERE type GLOB '*share:2'"); parts != 2 {
 		t.Errorf("the share has %d parts", parts)
 	}
 	cat.pull()

@@ -1,4 +1,4 @@
-package room
+package post
 
 import "context"
 
@@ -10,15 +10,15 @@ func WithToken(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, tokenKey{}, name)
 }
 
-func (tx txn) token() string {
+func (tx Tx) token() string {
 	name, _ := tx.Context().Value(tokenKey{}).(string)
 	return name
 }
 
 // recordToken stores which token has written a new post.
-func (tx txn) recordToken(p Post) error {
+func (tx Tx) recordToken(p Post) error {
 	if tx.token() == "" {
 		return nil
 	}
-	return tx.run("UPDATE post SET token = ? WHERE id = ?", tx.token(), p.IDFor(tx.self))
+	return tx.Run("UPDATE post SET token = ? WHERE id = ?", tx.token(), p.IDFor(tx.Self))
 }

@@ -1,4 +1,4 @@
-package room
+package post
 
 import (
 	"cmp"
@@ -67,7 +67,7 @@ const (
 	selectNewestFirst = selectSpan + "e.at DESC, e.member DESC, e.seq DESC LIMIT ?"
 )
 
-func (tx txn) entries(query string, args ...any) (list []Entry, err error) {
+func (tx Tx) entries(query string, args ...any) (list []Entry, err error) {
 	var e Entry
 	var kind string
 	err = tx.Rows(query, args, func() error {
@@ -79,12 +79,12 @@ func (tx txn) entries(query string, args ...any) (list []Entry, err error) {
 }
 
 // Entries returns the entries of a span. Its cost does not depend on the length of the timeline.
-func (r Rooms) Entries(ctx context.Context, s Span) (list []Entry, err error) {
+func (r Posts) Entries(ctx context.Context, s Span) (list []Entry, err error) {
 	query := selectOldestFirst
 	if s.NewestFirst {
 		query = selectNewestFirst
 	}
-	err = r.view(ctx, func(tx txn) error {
+	err = r.view(ctx, func(tx Tx) error {
 		list, err = tx.entries(query, s.RoomID, s.After.Millis, s.After.Member, s.After.Seq, s.Before.Millis, s.Before.Member, s.Before.Seq,
 			s.PostsOnly, s.WithShared, s.Since, s.Folder == "all", s.Folder == "trash", int64(cmp.Or(s.Limit, -1)))
 		return err
@@ -93,8 +93,8 @@ func (r Rooms) Entries(ctx context.Context, s Span) (list []Entry, err error) {
 }
 
 // LastSeq returns a number that is below the Seq of all later entries.
-func (r Rooms) LastSeq(ctx context.Context) (seq int64, err error) {
-	err = r.view(ctx, func(tx txn) error {
+func (r Posts) LastSeq(ctx context.Context) (seq int64, err error) {
+	err = r.view(ctx, func(tx Tx) error {
 		_, err := tx.Row("SELECT coalesce(max(seq), 0) FROM room_entry", nil, &seq)
 		return err
 	})
@@ -103,8 +103,8 @@ func (r Rooms) LastSeq(ctx context.Context) (seq int64, err error) {
 
 // Changes returns the entries of all rooms that are no posts and have a higher Seq, in the
 // order in which this identity has learnt of them. Shared posts are not news, so it omits them.
-func (r Rooms) Changes(ctx context.Context, after int64) (list []Entry, err error) {
-	err = r.view(ctx, func(tx txn) error {
+func (r Posts) Changes(ctx context.Context, after int64) (list []Entry, err error) {
+	err = r.view(ctx, func(tx Tx) error {
 		list, err = tx.entries("SELECT "+entryColumns+", 0 FROM room_entry AS e INDEXED BY room_entry_news WHERE kind <> 'post' AND +kind <> 'shared_post' AND seq > ? ORDER BY seq", after)
 		return err
 	})
@@ -113,8 +113,8 @@ func (r Rooms) Changes(ctx context.Context, after int64) (list []Entry, err erro
 
 // PlaceOf returns the place of the post at a position of the mailbox index. It reports false
 // for another message.
-func (r Rooms) PlaceOf(ctx context.Context, position int64) (p Place, found bool, err error) {
-	err = r.view(ctx, func(tx txn) error {
+func (r Posts) PlaceOf(ctx context.Context, position int64) (p Place, found bool, err error) {
+	err = r.view(ctx, func(tx Tx) error {
 		found, err = tx.Row(`SELECT e.at, e.member, e.seq FROM mail AS m CROSS JOIN room_entry AS e ON e.source = m.source
 			WHERE m.folder IN ('inbox', 'archive', 'trash') AND m.position = ?`, []any{position}, &p.Millis, &p.Member, &p.Seq)
 		return err
@@ -124,8 +124,8 @@ func (r Rooms) PlaceOf(ctx context.Context, position int64) (p Place, found bool
 
 // FirstUnread returns the place of the first post in the inbox that no person has seen. It
 // reads no post that arrived before the oldest such one.
-func (r Rooms) FirstUnread(ctx context.Context, roomID string) (p Place, found bool, err error) {
-	err = r.view(ctx, func(tx txn) error {
+func (r Posts) FirstUnread(ctx context.Context, roomID string) (p Place, found bool, err error) {
+	err = r.view(ctx, func(tx Tx) error {
 		found, err = tx.Row(`SELECT e.at, e.member, e.seq FROM room_entry AS e WHERE e.source IN (
 			SELECT source FROM mail WHERE peer = ?1 AND thread_id = '' AND folder = 'inbox' AND +source > 0 AND NOT seen ORDER BY position DESC
 			LIMIT coalesce((SELECT unread FROM conversation WHERE peer = ?1 AND thread_id = '' AND folder = 'inbox'), 0))
@@ -142,8 +142,8 @@ type Attention struct {
 }
 
 // Attention returns the unread count of a room, and whether it is muted. It reads no post.
-func (r Rooms) Attention(ctx context.Context, roomID string) (a Attention, err error) {
-	err = r.view(ctx, func(tx txn) error {
+func (r Posts) Attention(ctx context.Context, roomID string) (a Attention, err error) {
+	err = r.view(ctx, func(tx Tx) error {
 		_, err := tx.Row(`SELECT (SELECT coalesce(sum(unread), 0) FROM conversation WHERE peer = ? AND thread_id = '' AND folder <> 'trash'),
 			EXISTS (SELECT 1 FROM room_muted WHERE room = ?)`, []any{Address(roomID), roomID}, &a.Unread, &a.Muted)
 		return err
@@ -153,13 +153,13 @@ func (r Rooms) Attention(ctx context.Context, roomID string) (a Attention, err e
 
 // Mute lets only the mentions and answers in a room notify the user. It does not change which
 // posts wake agents.
-func (r Rooms) Mute(ctx context.Context, roomID string) error {
-	return r.update(ctx, func(tx txn) error {
-		return tx.run("INSERT OR IGNORE INTO room_muted SELECT id FROM room WHERE id = ?", roomID)
+func (r Posts) Mute(ctx context.Context, roomID string) error {
+	return r.update(ctx, func(tx Tx) error {
+		return tx.Run("INSERT OR IGNORE INTO room_muted SELECT id FROM room WHERE id = ?", roomID)
 	})
 }
 
-// Unmute reverts [Rooms.Mute].
-func (r Rooms) Unmute(ctx context.Context, roomID string) error {
-	return r.update(ctx, func(tx txn) error { return tx.run("DELETE FROM room_muted WHERE room = ?", roomID) })
+// Unmute reverts [Posts.Mute].
+func (r Posts) Unmute(ctx context.Context, roomID string) error {
+	return r.update(ctx, func(tx Tx) error { return tx.Run("DELETE FROM room_muted WHERE room = ?", roomID) })
 }

@@ -1,4 +1,4 @@
-package room
+package post
 
 import (
 	"cmp"
@@ -12,6 +12,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -27,7 +29,7 @@ const (
 	maxPartBytes = 700000
 )
 
-// The causes for which [Rooms.Share] refuses.
+// The causes for which [Posts.Share] refuses.
 var (
 	ErrNoRecipient    = errors.New("posts can be shared only with another present member")
 	ErrCannotReceive  = errors.New("the member's release of ace cannot receive shared posts")
@@ -35,7 +37,7 @@ var (
 	ErrUnreachable    = errors.New("the member is blocked or no longer a contact")
 )
 
-// Share is the result of [Rooms.Share].
+// Share is the result of [Posts.Share].
 type Share struct {
 	Posts   int
 	LeftOut int      // the texts that were damaged or too large
@@ -46,15 +48,15 @@ type Share struct {
 // in the trash, and own posts that are held or stopped. The caller must be a person. If the member
 // refuses them, the timeline gets an [EntryShareFailed].
 //
-// Codes: invalid_argument with [ErrNothingToShare]; not_permitted with [ErrNotMember],
+// Codes: invalid_argument with [ErrNothingToShare]; not_permitted with [roomstate.ErrNotMember],
 // [ErrNoRecipient], [ErrCannotReceive] or [ErrUnreachable], or if the policy denies it.
-func (r Rooms) Share(ctx context.Context, roomID, peer string, last int) (s Share, err error) {
+func (r Posts) Share(ctx context.Context, roomID, peer string, last int) (s Share, err error) {
 	if last < 1 || last > MaxShare {
 		return s, fault.New(fault.InvalidArgument, "a share has 1 to %d posts", MaxShare)
 	}
 	r.recheckLegacy(ctx, roomID)
-	err = r.change(ctx, func(tx txn) error {
-		room, err := tx.joined(roomID)
+	err = r.change(ctx, func(tx Tx) error {
+		room, err := tx.Joined(roomID)
 		if err != nil {
 			return err
 		}
@@ -67,8 +69,8 @@ func (r Rooms) Share(ctx context.Context, roomID, peer string, last int) (s Shar
 	return s, err
 }
 
-func (tx txn) checkShare(room Room, peer string) error {
-	if peer == tx.self || !room.Has(peer) {
+func (tx Tx) checkShare(room roomstate.Room, peer string) error {
+	if peer == tx.Self || !room.Has(peer) {
 		return fault.Wrapf(fault.NotPermitted, ErrNoRecipient, "room %s", room.Name)
 	}
 	if legacy, err := tx.isLegacy(room.ID, peer); err != nil || legacy {
@@ -79,14 +81,14 @@ func (tx txn) checkShare(room Room, peer string) error {
 	return tx.Judge(feature.Message{Peer: peer, Type: profile.TextType, ThreadID: asPost.String(), Body: profile.TextBody("")})
 }
 
-func (tx txn) share(room Room, peer string, last int) (s Share, err error) {
+func (tx Tx) share(room roomstate.Room, peer string, last int) (s Share, err error) {
 	parts, leftOut, err := tx.chooseParts(room.ID, last)
 	if err != nil || len(parts) == 0 {
 		return s, cmp.Or[error](err, fault.Wrapf(fault.InvalidArgument, ErrNothingToShare, "room %s", room.Name))
 	}
 	notice := sharedBody{Room: room.ID, Share: threadid.NewPostID(), Member: peer, SharedAt: tx.Now}
 	for _, posts := range parts {
-		queued, err := tx.startPostTask(postTask{membership: membership{room.ID, peer}, kind: shareType, body: notice.Share, expiresAt: tx.Now + taskSeconds}, posts...)
+		queued, err := tx.startTask(queue.Task{Room: room.ID, Peer: peer, Kind: shareType, Body: notice.Share, ExpiresAt: tx.Now + queue.Lifetime}, posts...)
 		if err != nil || !queued {
 			return s, cmp.Or[error](err, fault.Wrap(fault.NotPermitted, ErrUnreachable))
 		}
@@ -94,10 +96,10 @@ func (tx txn) share(room Room, peer string, last int) (s Share, err error) {
 	}
 	s = Share{Posts: notice.Count, LeftOut: leftOut}
 	for _, m := range room.Present() {
-		if m.ACEID == tx.self {
+		if m.ACEID == tx.Self {
 			continue
 		}
-		queued, err := tx.startPostTask(postTask{membership: membership{room.ID, m.ACEID}, kind: sharedType, body: string(encode(notice)), expiresAt: tx.Now + taskSeconds})
+		queued, err := tx.startTask(queue.Task{Room: room.ID, Peer: m.ACEID, Kind: sharedType, Body: string(queue.Encode(notice)), ExpiresAt: tx.Now + queue.Lifetime})
 		if err != nil {
 			return s, err
 		}
@@ -105,12 +107,12 @@ func (tx txn) share(room Room, peer string, last int) (s Share, err error) {
 			s.Untold = append(s.Untold, m.ACEID)
 		}
 	}
-	return s, tx.addNotice(tx.self, notice)
+	return s, tx.addNotice(tx.Self, notice)
 }
 
 // chooseParts returns the IDs of the last text posts, oldest first, grouped into messages.
-func (tx txn) chooseParts(room string, last int) (parts [][]string, leftOut int, err error) {
-	ids, err := tx.texts(`SELECT coalesce(p.id, e.ref) FROM room_entry AS e LEFT JOIN mail AS m ON m.source = e.source
+func (tx Tx) chooseParts(room string, last int) (parts [][]string, leftOut int, err error) {
+	ids, err := tx.Texts(`SELECT coalesce(p.id, e.ref) FROM room_entry AS e LEFT JOIN mail AS m ON m.source = e.source
 		LEFT JOIN post AS p ON e.kind = 'post' AND p.room = e.room AND p.key = e.ref AND iif(e.source < 0, p.own, p.author = e.member)
 		WHERE e.room = ? AND (+e.kind = ? OR p.type = ? AND m.folder <> 'trash' AND NOT p.stopped AND p.approval <> ?)
 		ORDER BY e.at DESC, e.member DESC, e.seq DESC LIMIT ?`, room, string(EntrySharedPost), profile.TextType, int64(feature.ApprovalMissing), int64(last))
@@ -123,7 +125,7 @@ func (tx txn) chooseParts(room string, last int) (parts [][]string, leftOut int,
 		if err != nil {
 			return nil, 0, err
 		}
-		size := len(encode(text))
+		size := len(queue.Encode(text))
 		if !found || size > maxPartBytes || total+size > maxShareBytes {
 			leftOut++
 			continue
@@ -138,7 +140,7 @@ func (tx txn) chooseParts(room string, last int) (parts [][]string, leftOut int,
 
 // textOfPost returns a text post in the form of a share. It reports false if the post is
 // deleted or damaged.
-func (tx txn) textOfPost(postID string) (text sharedText, found bool, err error) {
+func (tx Tx) textOfPost(postID string) (text sharedText, found bool, err error) {
 	p, found, err := tx.Store.Post(postID)
 	if err != nil {
 		return text, false, err
@@ -167,9 +169,9 @@ func (tx txn) textOfPost(postID string) (text sharedText, found bool, err error)
 }
 
 // partOf returns the current content of a share's task. It has no posts if all are deleted.
-func (tx txn) partOf(t postTask) (shareBody, error) {
-	body := shareBody{Room: t.room, Share: t.body}
-	ids, err := tx.texts("SELECT post_id FROM room_share_post WHERE task = ? ORDER BY seq", t.seq)
+func (tx Tx) partOf(t queue.Task) (shareBody, error) {
+	body := shareBody{Room: t.Room, Share: t.Body}
+	ids, err := tx.Texts("SELECT post_id FROM room_share_post WHERE task = ? ORDER BY seq", t.Seq)
 	for i := 0; err == nil && i < len(ids); i++ {
 		text, found, failed := tx.textOfPost(ids[i])
 		if err = failed; found {
@@ -179,42 +181,54 @@ func (tx txn) partOf(t postTask) (shareBody, error) {
 	return body, err
 }
 
-const tasksSharing = "room_post_task WHERE seq IN (SELECT task FROM room_share_post WHERE post_id = ?)"
-
 // withdrawFromShares takes a withdrawn post out of this identity's shares. It also passes the withdrawal
 // on, because its sender may not know their recipients.
-func (tx txn) withdrawFromShares(from string, body withdrawBody) error {
+func (tx Tx) withdrawFromShares(from string, body withdrawBody) error {
 	postID := body.idIn(body.Room)
-	peers, err := tx.texts("SELECT DISTINCT +peer FROM room_share_post WHERE post_id = ?", postID)
+	peers, err := tx.Texts("SELECT DISTINCT +peer FROM room_share_post WHERE post_id = ?", postID)
 	if err != nil || len(peers) == 0 {
 		return err
 	}
-	for _, query := range []string{
-		"DELETE FROM outbox WHERE message_id IN (SELECT message_id FROM " + tasksSharing + ")",
-		"UPDATE room_post_task SET message_id = '' WHERE seq IN (SELECT seq FROM " + tasksSharing + ")",
-		"DELETE FROM room_share_post WHERE post_id = ?",
-	} {
-		if _, err := tx.Erase(query, postID); err != nil {
+	if err := tx.dropFromShares(postID); err != nil {
+		return err
+	}
+	body.As = asSharer
+	for i := 0; err == nil && from != tx.Self && i < len(peers); i++ {
+		_, err = tx.startTask(queue.Task{Room: body.Room, Peer: peers[i], Kind: withdrawType, Body: string(queue.Encode(body)), ExpiresAt: tx.Now + queue.LongLifetime})
+	}
+	return err
+}
+
+// dropFromShares forgets that a post was shared, and has the unfinished parts built again without it.
+func (tx Tx) dropFromShares(postID string) error {
+	var tasks []int64
+	var seq int64
+	if err := tx.Rows("SELECT task FROM room_share_post WHERE post_id = ?", []any{postID}, func() error { tasks = append(tasks, seq); return nil }, &seq); err != nil {
+		return err
+	}
+	for _, seq := range tasks {
+		t, unfinished, err := tx.queue().Get(seq)
+		if err == nil && unfinished {
+			err = tx.queue().Rebuild(t)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	body.As = asSharer
-	for i := 0; err == nil && from != tx.self && i < len(peers); i++ {
-		_, err = tx.startPostTask(postTask{membership: membership{body.Room, peers[i]}, kind: withdrawType, body: string(encode(body)), expiresAt: tx.Now + ownerTaskSeconds})
-	}
+	_, err := tx.Erase("DELETE FROM room_share_post WHERE post_id = ?", postID)
 	return err
 }
 
 const noticesOfSharer = "SELECT seq FROM room_entry INDEXED BY room_entry_change WHERE kind <> 'post' AND room = ? AND member = ? AND kind = ?"
 
 // addNotice adds the entry of a share, unless the timeline has it.
-func (tx txn) addNotice(sharer string, notice sharedBody) error {
-	if known, err := tx.exists(noticesOfSharer+" AND ref = ?", notice.Room, sharer, string(EntryShared), notice.Share); err != nil || known {
+func (tx Tx) addNotice(sharer string, notice sharedBody) error {
+	if known, err := tx.Exists(noticesOfSharer+" AND ref = ?", notice.Room, sharer, string(EntryShared), notice.Share); err != nil || known {
 		return err
 	}
 	e := Entry{Kind: EntryShared, Member: sharer, At: notice.SharedAt, Ref: notice.Share, Detail: strconv.Itoa(notice.Count) + " " + notice.Member}
 	if err := tx.addEntry(notice.Room, e); err != nil {
 		return err
 	}
-	return tx.run("DELETE FROM room_entry WHERE seq IN ("+noticesOfSharer+" ORDER BY seq DESC LIMIT -1 OFFSET ?)", notice.Room, sharer, string(EntryShared), int64(maxNotices))
+	return tx.Run("DELETE FROM room_entry WHERE seq IN ("+noticesOfSharer+" ORDER BY seq DESC LIMIT -1 OFFSET ?)", notice.Room, sharer, string(EntryShared), int64(maxNotices))
 }

@@ -1,4 +1,4 @@
-package room
+package post
 
 import (
 	"cmp"
@@ -14,22 +14,22 @@ const maxMovedAnswers = 1000
 
 // lastIn returns the millisecond behind the known entries of a second. It places an entry whose
 // time is known only to the second.
-func (tx txn) lastIn(room string, second int64) (millis int64, err error) {
+func (tx Tx) lastIn(room string, second int64) (millis int64, err error) {
 	_, err = tx.Row("SELECT coalesce(min(max(at) + 1, ?2 + 999), ?2) FROM room_entry WHERE room = ?1 AND at BETWEEN ?2 AND ?2 + 999", []any{room, second * 1000}, &millis)
 	return millis, err
 }
 
 // placeOwnPost adds a post of this identity. m is its copy in the mailbox index.
-func (tx txn) placeOwnPost(m feature.Message) error {
+func (tx Tx) placeOwnPost(m feature.Message) error {
 	var seq int64
 	if _, err := tx.Row("SELECT seq FROM outbox WHERE message_id = ?", []any{m.ID}, &seq); err != nil {
 		return err
 	}
-	return tx.placePost(-seq, tx.self, m.ThreadID, 0)
+	return tx.placePost(-seq, tx.Self, m.ThreadID, 0)
 }
 
 // placeReceivedPost adds a post from the inbox.
-func (tx txn) placeReceivedPost(author, messageID string) error {
+func (tx Tx) placeReceivedPost(author, messageID string) error {
 	var seq, sentAt int64
 	var threadID string
 	if found, err := tx.Row("SELECT seq, thread_id, sent_at FROM message WHERE message_id = ? AND peer = ?", []any{messageID, author}, &seq, &threadID, &sentAt); err != nil || !found {
@@ -40,7 +40,7 @@ func (tx txn) placeReceivedPost(author, messageID string) error {
 
 // placePost adds the message with a source in the mailbox index to the timeline of its room.
 // sentAt is the timestamp of its packet, or 0.
-func (tx txn) placePost(source int64, author, threadID string, sentAt int64) error {
+func (tx Tx) placePost(source int64, author, threadID string, sentAt int64) error {
 	p, _ := threadid.ParsePost(threadID)
 	var arrivedAt int64
 	if found, err := tx.Row("SELECT at FROM mail WHERE source = ?1 AND NOT EXISTS (SELECT 1 FROM room_entry WHERE source = ?1)", []any{source}, &arrivedAt); err != nil || !found {
@@ -60,7 +60,7 @@ func (tx txn) placePost(source int64, author, threadID string, sentAt int64) err
 	if answers {
 		millis = max(millis, question.millis+1)
 	}
-	err = tx.run("INSERT INTO room_entry VALUES (NULL, ?, ?, ?, 'post', ?, ?, ?)", p.Room, millis, author, source, p.ID, p.ReplyTo)
+	err = tx.Run("INSERT INTO room_entry VALUES (NULL, ?, ?, ?, 'post', ?, ?, ?)", p.Room, millis, author, source, p.ID, p.ReplyTo)
 	if err != nil || taken {
 		return err
 	}
@@ -73,14 +73,14 @@ type placedPost struct {
 }
 
 // firstPost returns the post that an ID means. Authors choose the IDs, so the first to use one keeps it.
-func (tx txn) firstPost(room, id string) (p placedPost, found bool, err error) {
+func (tx Tx) firstPost(room, id string) (p placedPost, found bool, err error) {
 	found, err = tx.Row("SELECT ref, seq, at FROM room_entry WHERE kind = 'post' AND room = ? AND ref = ? ORDER BY seq LIMIT 1", []any{room, id}, &p.id, &p.seq, &p.millis)
 	return p, found, err
 }
 
 // moveAnswers moves the answers that have arrived before their question behind it, and likewise
 // their own answers.
-func (tx txn) moveAnswers(room string, question placedPost) error {
+func (tx Tx) moveAnswers(room string, question placedPost) error {
 	moved := []placedPost{question}
 	for i := 0; i < len(moved) && len(moved) <= maxMovedAnswers; i++ {
 		behind, known := moved[i].millis+1, len(moved)
@@ -88,7 +88,7 @@ func (tx txn) moveAnswers(room string, question placedPost) error {
 		err := tx.Rows(`SELECT ref, seq FROM room_entry INDEXED BY room_entry_answer WHERE kind = 'post' AND detail <> '' AND room = ? AND detail = ? AND at < ? AND ref <> ? LIMIT ?`,
 			[]any{room, moved[i].id, behind, question.id, int64(maxMovedAnswers)}, func() error { moved = append(moved, answer); return nil }, &answer.id, &answer.seq)
 		for j := known; err == nil && j < len(moved); j++ {
-			err = tx.run("UPDATE room_entry SET at = ? WHERE seq = ?", behind, moved[j].seq)
+			err = tx.Run("UPDATE room_entry SET at = ? WHERE seq = ?", behind, moved[j].seq)
 		}
 		if err != nil {
 			return err
@@ -98,7 +98,7 @@ func (tx txn) moveAnswers(room string, question placedPost) error {
 }
 
 // addEntry adds an entry that is no post. Its time is never later than now.
-func (tx txn) addEntry(room string, e Entry) error {
+func (tx Tx) addEntry(room string, e Entry) error {
 	millis, err := tx.lastIn(room, min(max(e.At, 0), tx.Now))
 	if err != nil {
 		return err
@@ -106,13 +106,13 @@ func (tx txn) addEntry(room string, e Entry) error {
 	return tx.insertEntry(room, millis, e)
 }
 
-func (tx txn) insertEntry(room string, millis int64, e Entry) error {
-	return tx.run("INSERT INTO room_entry VALUES (NULL, ?, ?, ?, ?, NULL, ?, ?)", room, millis, e.Member, string(e.Kind), e.Ref, e.Detail)
+func (tx Tx) insertEntry(room string, millis int64, e Entry) error {
+	return tx.Run("INSERT INTO room_entry VALUES (NULL, ?, ?, ?, ?, NULL, ?, ?)", room, millis, e.Member, string(e.Kind), e.Ref, e.Detail)
 }
 
-// addChange adds a change of a membership. The changes of one member keep their order, although
+// AddChange adds a change of a membership. The changes of one member keep their order, although
 // their times are from different clocks.
-func (tx txn) addChange(room string, e Entry) error {
+func (tx Tx) AddChange(room string, e Entry) error {
 	var previous int64
 	millis, err := tx.lastIn(room, min(max(e.At, 0), tx.Now))
 	_, err2 := tx.Row("SELECT coalesce(max(at), 0) FROM room_entry INDEXED BY room_entry_change WHERE kind <> 'post' AND room = ? AND member = ?", []any{room, e.Member}, &previous)
@@ -122,72 +122,8 @@ func (tx txn) addChange(room string, e Entry) error {
 	return tx.insertEntry(room, max(millis, previous), e)
 }
 
-// carriedBy returns the transaction for the changes in a control message.
-func (tx txn) carriedBy(m feature.Message) txn {
-	tx.sentAt = m.SentAt
-	return tx
-}
-
-// changeTime returns the time of a change whose statement has none: when the message that
-// carries it was sent, or now for this identity's own.
-func (tx txn) changeTime() int64 { return cmp.Or(tx.sentAt, tx.Now) }
-
-// recordMember adds the changes that lead to m. Call it before m is saved in r. The timeline
-// starts with this identity's own join.
-func (tx txn) recordMember(r Room, m Member) error {
-	own, _ := r.Member(tx.self)
-	old, known := r.Member(m.ACEID)
-	wasPresent := known && !old.Gone
-	joins := !wasPresent && (m.Joined > old.Joined || !m.Gone)
-	if m.ACEID == tx.self {
-		joins = joins && !m.Gone && (r.Owner != tx.self || known) // the creator of a room does not join it
-	} else {
-		joins = joins && r.Has(tx.self) && m.Joined > own.Joined
-	}
-	if joins {
-		if err := tx.addChange(r.ID, Entry{Kind: EntryJoined, Member: m.ACEID, At: m.JoinedAt}); err != nil {
-			return err
-		}
-	}
-	if !m.Gone || !wasPresent && !joins {
-		return nil
-	}
-	e := Entry{Kind: EntryGone, Member: m.ACEID, At: tx.changeTime()}
-	s, found, err := tx.statement(r.ID, slotDeparture, m.ACEID)
-	switch {
-	case err != nil:
-		return err
-	case found && s.Members[0].Joined >= m.Joined:
-		e.Kind = s.departureKind()
-	case m.ACEID == tx.self: // its own leave has a statement
-		e.Kind = EntryRemoved
-	default: // the roster's number is its time
-		e.At = min(e.At, r.version.Number/1000)
-	}
-	return tx.addChange(r.ID, e)
-}
-
-func (s statement) departureKind() EntryKind {
-	if s.Kind == kindLeave {
-		return EntryLeft
-	}
-	return EntryRemoved
-}
-
-// explainDeparture records why a member is gone, if a roster has shown that before the statement arrived.
-func (tx txn) explainDeparture(r Room, s statement) error {
-	if m, _ := r.Member(s.Members[0].ACEID); !m.Gone || m.Joined != s.Members[0].Joined {
-		return nil
-	}
-	return tx.run(`UPDATE room_entry SET kind = ? WHERE kind = 'gone' AND seq = (SELECT seq FROM room_entry INDEXED BY room_entry_change
-		WHERE kind <> 'post' AND room = ? AND member = ? ORDER BY at DESC, seq DESC LIMIT 1)`, string(s.departureKind()), r.ID, s.Members[0].ACEID)
-}
-
-// recordOwner adds a change of the owner. Call it before r is saved.
-func (tx txn) recordOwner(r Room) error {
-	changed, err := tx.exists("SELECT 1 FROM room WHERE id = ? AND state = 'member' AND owner <> ?", r.ID, r.Owner)
-	if err != nil || !changed {
-		return err
-	}
-	return tx.addChange(r.ID, Entry{Kind: EntryOwner, Member: r.Owner, At: tx.changeTime()})
+// ExplainDeparture gives a member's last entry a kind, if it is an [EntryGone].
+func (tx Tx) ExplainDeparture(room, member string, kind EntryKind) error {
+	return tx.Run(`UPDATE room_entry SET kind = ? WHERE kind = 'gone' AND seq = (SELECT seq FROM room_entry INDEXED BY room_entry_change
+		WHERE kind <> 'post' AND room = ? AND member = ? ORDER BY at DESC, seq DESC LIMIT 1)`, string(kind), room, member)
 }

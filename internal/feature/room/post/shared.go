@@ -1,4 +1,4 @@
-package room
+package post
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 )
 
 // A shared post is only its sharer's word. It is therefore no message: it is not in the inbox, it
@@ -19,7 +20,7 @@ import (
 // The entries of shares.
 const (
 	// EntrySharedPost is a post that another member has shared. Its member is the stated author,
-	// its Ref the post's ID, and its Detail the sharer's ACE ID. See [Rooms.SharedPost].
+	// its Ref the post's ID, and its Detail the sharer's ACE ID. See [Posts.SharedPost].
 	EntrySharedPost EntryKind = "shared_post"
 	// EntryShared says that its member has shared posts; see [Entry.Share].
 	EntryShared EntryKind = "shared"
@@ -66,8 +67,8 @@ type SharedPost struct {
 }
 
 // SharedPost returns the shared post with an ID, and whether there is one.
-func (r Rooms) SharedPost(ctx context.Context, postID string) (p SharedPost, found bool, err error) {
-	err = r.view(ctx, func(tx txn) error {
+func (r Posts) SharedPost(ctx context.Context, postID string) (p SharedPost, found bool, err error) {
+	err = r.view(ctx, func(tx Tx) error {
 		if p, found, err = tx.sharedPost(postID); err != nil || p.replyTo == "" {
 			return err
 		}
@@ -80,7 +81,7 @@ func (r Rooms) SharedPost(ctx context.Context, postID string) (p SharedPost, fou
 	return p, found, err
 }
 
-func (tx txn) sharedPost(postID string) (p SharedPost, found bool, err error) {
+func (tx Tx) sharedPost(postID string) (p SharedPost, found bool, err error) {
 	var sealed []byte
 	found, err = tx.Row("SELECT room, sharer, author, key, reply_to, written_at, sealed FROM room_shared WHERE post_id = ? AND length(sealed) > 0", []any{postID},
 		&p.room, &p.Sharer, &p.Author, &p.key, &p.replyTo, &p.WrittenAt, &sealed)
@@ -95,15 +96,15 @@ func (tx txn) sharedPost(postID string) (p SharedPost, found bool, err error) {
 }
 
 // roomOfMember returns a room to which this identity and the sender of a message belong.
-func (tx txn) roomOfMember(id, sender string) (Room, error) {
-	room, _, err := tx.room(id)
-	if err == nil && (room.State != Joined || !room.Has(sender)) {
+func (tx Tx) roomOfMember(id, sender string) (roomstate.Room, error) {
+	room, err := tx.Room(id)
+	if err == nil && (room.State != roomstate.Joined || !room.Has(sender)) {
 		err = fault.New(fault.NotPermitted, "the sender and the recipient are not both members of the room")
 	}
 	return room, err
 }
 
-func (tx txn) onShare(from string, body shareBody, withholds func(feature.Message) (bool, error)) error {
+func (tx Tx) onShare(from string, body shareBody, withholds func(feature.Message) (bool, error)) error {
 	if err := body.check(); err != nil {
 		return err
 	}
@@ -115,10 +116,10 @@ func (tx txn) onShare(from string, body shareBody, withholds func(feature.Messag
 	unwanted := map[string]bool{}
 	thread := Post{Room: room.ID, ID: body.Share}.String()
 	for _, m := range room.Members {
-		if m.ACEID == tx.self {
+		if m.ACEID == tx.Self {
 			continue
 		}
-		refused, err := tx.isRefused(m.ACEID)
+		refused, err := tx.IsRefused(m.ACEID)
 		withheld, err2 := withholds(feature.Message{Peer: m.ACEID, Type: profile.TextType, ThreadID: thread})
 		if err := cmp.Or(err, err2); err != nil {
 			return err
@@ -147,9 +148,9 @@ func (tx txn) onShare(from string, body shareBody, withholds func(feature.Messag
 }
 
 // saveShared stores a shared post, unless this identity has the post or its withdrawal.
-func (tx txn) saveShared(room, sharer string, p sharedText) error {
+func (tx Tx) saveShared(room, sharer string, p sharedText) error {
 	postID := p.idIn(room)
-	known, err := tx.exists(`SELECT 1 FROM post WHERE id = ?1 UNION ALL SELECT 1 FROM room_shared WHERE post_id = ?1
+	known, err := tx.Exists(`SELECT 1 FROM post WHERE id = ?1 UNION ALL SELECT 1 FROM room_shared WHERE post_id = ?1
 		UNION ALL SELECT 1 FROM room_withdrawal WHERE post_id = ?1 AND (+role <> ?2 OR +sender = ?3)`, postID, asSharer, sharer)
 	if err != nil || known {
 		return err
@@ -159,19 +160,19 @@ func (tx txn) saveShared(room, sharer string, p sharedText) error {
 	if err != nil {
 		return err
 	}
-	return tx.run("INSERT INTO room_shared VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+	return tx.Run("INSERT INTO room_shared VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
 		entry, postID, room, sharer, p.Author, p.Post, p.Answers, post.WrittenAt, tx.Seal(sharedTable, postID, []byte(p.Text)), tx.Now)
 }
 
-// expireShared deletes the shared posts that arrived at or before until.
-func (tx txn) expireShared(until int64) error {
+// ExpireShared deletes the shared posts that arrived at or before until.
+func (tx Tx) ExpireShared(until int64) error {
 	_, err := tx.Erase("DELETE FROM room_entry WHERE seq IN (SELECT entry FROM room_shared WHERE received_at <= ?)", until)
 	return err
 }
 
 // placeWithoutMessage adds an entry at the place of a post, and returns its seq. It moves no other
 // entry, so that a share cannot reorder the posts that their authors have sent.
-func (tx txn) placeWithoutMessage(p Post, e Entry) (seq int64, err error) {
+func (tx Tx) placeWithoutMessage(p Post, e Entry) (seq int64, err error) {
 	millis, exact := p.WrittenAtMillis()
 	if !exact || millis/1000 > tx.Now {
 		millis, err = tx.lastIn(p.Room, p.WrittenAt)
@@ -197,23 +198,23 @@ func (tx txn) placeWithoutMessage(p Post, e Entry) (seq int64, err error) {
 }
 
 // dropSharedCopy deletes the shared copy of a post that has arrived from its author.
-func (tx txn) dropSharedCopy(author, messageID string) error {
+func (tx Tx) dropSharedCopy(author, messageID string) error {
 	_, err := tx.Erase(`DELETE FROM room_entry WHERE seq = (SELECT entry FROM post CROSS JOIN room_shared ON post_id = id
 		WHERE message_id = ? AND post.author = ?)`, messageID, author)
 	return err
 }
 
 // eraseSharedCopy deletes the text of a post if the sender has shared it. It never touches a message.
-func (tx txn) eraseSharedCopy(from string, body withdrawBody) (messageIDs []string, erased bool, err error) {
+func (tx Tx) eraseSharedCopy(from string, body withdrawBody) (messageIDs []string, erased bool, err error) {
 	postID := body.idIn(body.Room)
 	n, err := tx.Erase("UPDATE room_shared SET sealed = x'' WHERE post_id = ? AND +sharer = ? AND length(sealed) > 0", postID, from)
 	if err != nil || n == 0 {
 		return nil, false, err
 	}
-	return nil, true, tx.run("UPDATE room_entry SET kind = ? WHERE seq = (SELECT entry FROM room_shared WHERE post_id = ?)", string(EntryWithdrawn), postID)
+	return nil, true, tx.Run("UPDATE room_entry SET kind = ? WHERE seq = (SELECT entry FROM room_shared WHERE post_id = ?)", string(EntryWithdrawn), postID)
 }
 
-func (tx txn) onShared(from string, body sharedBody) error {
+func (tx Tx) onShared(from string, body sharedBody) error {
 	if err := body.check(from); err != nil {
 		return err
 	}

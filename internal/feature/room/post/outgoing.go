@@ -1,10 +1,11 @@
-package room
+package post
 
 import (
 	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/feature/names"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -42,3 +43,6 @@ func Lead(out core.Outgoing) core.Outgoing {
 	}
 	return out
 }
+
+// Address returns what stands for a room where the store expects an ACE ID.
+func Address(roomID string) string { return names.RoomAddress(roomID) }

@@ -1,11 +1,14 @@
-package room
+package post
 
 import (
 	"encoding/json"
+	"os"
 	"strings"
 	"testing"
 
+	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -13,11 +16,19 @@ import (
 func FuzzWithdrawAndShare(f *testing.F) {
 	room, key := strings.Repeat("a", 32), strings.Repeat("b", 16)
 	ann, bob := "ace:sha256:"+strings.Repeat("1", 64), "ace:sha256:"+strings.Repeat("2", 64)
-	f.Add(encode(withdrawBody{room, postRef{ann, key}, asAuthor}))
-	f.Add(encode(withdrawBody{room, postRef{bob, key}, asAuthor}))
-	f.Add(encode(shareBody{room, key, []sharedText{{postRef{bob, key}, 1, key, "@all"}}}))
-	f.Add(encode(shareBody{room, key, []sharedText{{postRef{bob, key + "/x"}, -1, "/", ""}}}))
-	f.Add(encode(sharedBody{room, key, bob, 3, 1}))
+	f.Add(queue.Encode(withdrawBody{room, postRef{ann, key}, asAuthor}))
+	f.Add(queue.Encode(withdrawBody{room, postRef{bob, key}, asAuthor}))
+	f.Add(queue.Encode(shareBody{room, key, []sharedText{{postRef{bob, key}, 1, key, "@all"}}}))
+	f.Add(queue.Encode(shareBody{room, key, []sharedText{{postRef{bob, key + "/x"}, -1, "/", ""}}}))
+	f.Add(queue.Encode(sharedBody{room, key, bob, 3, 1}))
+	text, err := os.ReadFile("../sync.json")
+	if err != nil {
+		f.Fatal(err)
+	}
+	manifest, err := profile.ParseManifest(text)
+	if err != nil {
+		f.Fatal(err)
+	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		value, err := wire.Parse(text, wire.MaxJSONDepth)
 		if err != nil {
@@ -29,7 +40,7 @@ func FuzzWithdrawAndShare(f *testing.F) {
 				t.Errorf("accepted %s", text)
 			}
 		}
-		for _, m := range syncManifest().Messages {
+		for _, m := range manifest.Messages {
 			if m.Schema.Match(value) != nil {
 				continue
 			}

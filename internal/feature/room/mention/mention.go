@@ -1,4 +1,5 @@
-package room
+// Package mention finds the members that a text names with "@". It has no I/O.
+package mention
 
 import (
 	"slices"
@@ -7,16 +8,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/width"
-
-	"github.com/ace-toolkit/ace/core/profile/file"
-	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
-
-// everybody is the name that mentions all members.
-const everybody = "all"
 
 // Limits on the work that one post can cause.
 const (
@@ -33,7 +27,7 @@ type Mentions struct {
 
 // Mention names a present member. For @all, Member has only the name "all".
 type Mention struct {
-	Member Member
+	Member roomstate.Member
 	Agent  string // the name after "+", or ""; the member need not have such an agent
 
 	ending string // punctuation after Agent, which may also be the end of the agent's name
@@ -62,16 +56,16 @@ type Unmatched struct {
 	Similar string // the name of a present member that may be meant, or ""
 }
 
-// Mentions finds the mentions of a text. The author and the recipients of a post both use it.
+// Find finds the mentions of a text. The author and the recipients of a post both use it.
 //
 // A mention is @NAME or @ROOM/NAME, optionally with +AGENT. The longest name of a member wins,
 // in any case and width. Code, quoted lines, URLs and an escaped "@" are skipped.
-func (r Room) Mentions(text string) Mentions {
+func Find(r roomstate.Room, text string) Mentions {
 	if !strings.ContainsAny(text, "@＠") {
 		return Mentions{}
 	}
-	f := mentionFinder{room: r, names: r.spellings(), agents: map[string]int{}, seen: map[Mention]bool{}}
-	text = foldForMatch(prose(text))
+	f := mentionFinder{room: r, names: spellings(r), agents: map[string]int{}, seen: map[Mention]bool{}}
+	text = roomstate.FoldForMatch(prose(text))
 	for at, end := 0, -2; ; {
 		i := strings.IndexByte(text[at:], '@')
 		if i < 0 {
@@ -90,46 +84,46 @@ func (r Room) Mentions(text string) Mentions {
 	}
 }
 
-// MentionsOfAuthor is [Room.Mentions] for a text that this identity writes. The other members do
+// FindAsAuthor is [Find] for a text that this identity writes. The other members do
 // not know its local name for the room.
-func (r Room) MentionsOfAuthor(text string) Mentions {
+func FindAsAuthor(r roomstate.Room, text string) Mentions {
 	r.Name = ""
-	return r.Mentions(text)
+	return Find(r, text)
 }
 
-// MentionsMember reports whether a text mentions a present member, one of its agents or all members.
-func (r Room) MentionsMember(aceID, text string) bool {
-	return slices.ContainsFunc(r.Mentions(text).Found, func(m Mention) bool { return m.Includes(aceID) })
+// OfMember reports whether a text mentions a present member, one of its agents or all members.
+func OfMember(r roomstate.Room, aceID, text string) bool {
+	return slices.ContainsFunc(Find(r, text).Found, func(m Mention) bool { return m.Includes(aceID) })
 }
 
-// Mentionable returns the names of the other present members in the order of joining, and
+// Candidates returns the names of the other present members in the order of joining, and
 // then the name for all members.
-func (r Room) Mentionable(self string) (names []string) {
+func Candidates(r roomstate.Room, self string) (names []string) {
 	for _, m := range r.Present() {
 		if m.ACEID != self {
 			names = append(names, m.Name)
 		}
 	}
-	return append(names, everybody)
+	return append(names, roomstate.Everybody)
 }
 
 // spelling is a name in the form in which it is compared with a text.
 type spelling struct {
-	Member
+	roomstate.Member
 	key string
 	// suffix is the position in key of the hyphen before a number that separates namesakes, or
 	// 0. That hyphen has replaced no blank, so "@fred 2 things" does not mention fred-2.
 	suffix int
 }
 
-func (r Room) spellings() []spelling {
-	list, taken := []spelling{{Member: Member{Name: everybody}, key: everybody}}, map[string]bool{skeleton(everybody): true}
+func spellings(r roomstate.Room) []spelling {
+	list, taken := []spelling{{Member: roomstate.Member{Name: roomstate.Everybody}, key: roomstate.Everybody}}, map[string]bool{roomstate.Skeleton(roomstate.Everybody): true}
 	for _, m := range r.Members {
-		taken[skeleton(m.Name)] = true
+		taken[roomstate.Skeleton(m.Name)] = true
 	}
 	for _, m := range r.Members {
-		s := spelling{Member: m, key: foldForMatch(m.Name)}
-		if stem := withoutNumber(s.key); stem != s.key && taken[skeleton(stem)] {
+		s := spelling{Member: m, key: roomstate.FoldForMatch(m.Name)}
+		if stem := roomstate.WithoutNumber(s.key); stem != s.key && taken[roomstate.Skeleton(stem)] {
 			s.suffix = len(stem)
 		}
 		list = append(list, s)
@@ -174,7 +168,7 @@ func separatorLength(word, text string) int {
 
 type mentionFinder struct {
 	Mentions
-	room   Room
+	room   roomstate.Room
 	names  []spelling
 	agents map[string]int // counts the mentioned agents of each ACE ID
 	seen   map[Mention]bool
@@ -183,8 +177,8 @@ type mentionFinder struct {
 // read records what follows an "@". It returns the length of a member's name, with the room and
 // the agent, or 0 if there is none.
 func (f *mentionFinder) read(text string) int {
-	word, afterWord := cutWord(text, IsNameRune)
-	if first, _ := utf8.DecodeRuneInString(word); !isWordRune(first) {
+	word, afterWord := cutWord(text, roomstate.IsNameRune)
+	if first, _ := utf8.DecodeRuneInString(word); !roomstate.IsWordRune(first) {
 		return 0
 	}
 	rest, inPath := text, continuesPath(afterWord)
@@ -195,8 +189,8 @@ func (f *mentionFinder) read(text string) int {
 	name, rest := rest[:n], rest[n:]
 	last, _ := utf8.DecodeLastRuneInString(name)
 	switch {
-	case n == 0 && inPath && f.room.isCalled(word):
-		name, _ = cutWord(rest, IsNameRune)
+	case n == 0 && inPath && isCalled(f.room, word):
+		name, _ = cutWord(rest, roomstate.IsNameRune)
 		f.miss(name, false, name)
 		return 0
 	case n == 0 && !inPath && !strings.HasPrefix(afterWord, "@"):
@@ -204,7 +198,7 @@ func (f *mentionFinder) read(text string) int {
 		return 0
 	case n == 0, continuesPath(rest), strings.HasPrefix(rest, "@") && !isUnspaced(last): // a path, a package or a handle
 		return 0
-	case inPath && !f.room.isCalled(word):
+	case inPath && !isCalled(f.room, word):
 		f.miss(word+"/"+name, false, members[0].Name)
 		return 0
 	}
@@ -221,10 +215,10 @@ func (f *mentionFinder) read(text string) int {
 
 // longest returns the members with the longest name at the start of a text, and its length
 // there. An owner on an earlier release may have given several members names that fold alike.
-func (f *mentionFinder) longest(text string) (members []Member, length int) {
+func (f *mentionFinder) longest(text string) (members []roomstate.Member, length int) {
 	for _, s := range f.names {
 		if n := s.match(text); n > length {
-			members, length = []Member{s.Member}, n
+			members, length = []roomstate.Member{s.Member}, n
 		} else if n > 0 && n == length {
 			members = append(members, s.Member)
 		}
@@ -232,7 +226,7 @@ func (f *mentionFinder) longest(text string) (members []Member, length int) {
 	return members, length
 }
 
-func (f *mentionFinder) add(member Member, agent string) {
+func (f *mentionFinder) add(member roomstate.Member, agent string) {
 	m := Mention{Member: member, Agent: strings.TrimRight(agent, "._-")}
 	if !threadid.IsAgentName(m.Agent) || f.agents[member.ACEID] == maxMentionedAgents {
 		m.Agent, agent = "", ""
@@ -249,8 +243,8 @@ func (f *mentionFinder) add(member Member, agent string) {
 
 // miss records an @word that names no present member. meant is the part of it that is a name.
 func (f *mentionFinder) miss(word string, former bool, meant string) {
-	if letters := []rune(word); len(letters) > maxNameLength {
-		word = string(letters[:maxNameLength])
+	if letters := []rune(word); len(letters) > roomstate.MaxNameLength {
+		word = string(letters[:roomstate.MaxNameLength])
 	}
 	if len(f.Unmatched) < maxUnmatched && !slices.ContainsFunc(f.Unmatched, func(u Unmatched) bool { return u.Word == word }) {
 		similar, _ := f.room.Similar(meant)
@@ -261,20 +255,14 @@ func (f *mentionFinder) miss(word string, former bool, meant string) {
 // cutAgent cuts +AGENT from the start of a text. agent is "" if there is none.
 func cutAgent(text string) (agent, rest string) {
 	after, found := strings.CutPrefix(text, "+")
-	agent, rest = cutWord(after, func(r rune) bool { return r < utf8.RuneSelf && (IsNameRune(r) || r == '.') })
+	agent, rest = cutWord(after, func(r rune) bool { return r < utf8.RuneSelf && (roomstate.IsNameRune(r) || r == '.') })
 	if !found || !endsWord(agent, rest) {
 		return "", text
 	}
 	return agent, rest
 }
 
-// foldForMatch folds case and width.
-func foldForMatch(s string) string {
-	lower := strings.Map(func(r rune) rune { return unicode.ToLower(unicode.ToUpper(r)) }, width.Fold.String(s))
-	return store.NormalName(strings.ReplaceAll(lower, "ß", "ss"))
-}
-
-func continuesWord(r rune) bool { return IsNameRune(r) && r != '-' && r != '_' }
+func continuesWord(r rune) bool { return roomstate.IsNameRune(r) && r != '-' && r != '_' }
 
 // isUnspaced reports whether a character belongs to a script in which no blank separates a name
 // from the next word. Korean has blanks, but attaches particles to a name.
@@ -294,7 +282,7 @@ func endsWord(name, rest string) bool {
 
 // isDomain reports whether a text starts like the host of an email address.
 func isDomain(text string) bool {
-	isASCII := func(r rune) bool { return r < utf8.RuneSelf && IsNameRune(r) }
+	isASCII := func(r rune) bool { return r < utf8.RuneSelf && roomstate.IsNameRune(r) }
 	label, rest := cutWord(text, isASCII)
 	return label != "" && len(rest) > 1 && rest[0] == '.' && isASCII(rune(rest[1]))
 }
@@ -303,16 +291,16 @@ func isDomain(text string) bool {
 func continuesPath(text string) bool {
 	after, found := strings.CutPrefix(text, "/")
 	next, _ := utf8.DecodeRuneInString(after)
-	return found && IsNameRune(next)
+	return found && roomstate.IsNameRune(next)
 }
 
 // isCalled reports whether a word names the room in a mention. The author's own name for the
 // room is unknown, so the word must be the local name, the title, or the title with the number
 // that a member gets who already uses that name.
-func (r Room) isCalled(word string) bool {
-	title := foldForMatch(r.Title)
+func isCalled(r roomstate.Room, word string) bool {
+	title := roomstate.FoldForMatch(r.Title)
 	n, _ := strconv.Atoi(word[strings.LastIndex(word, "-")+1:])
-	return word == foldForMatch(r.Name) || word == title || n > 1 && word == numbered(title, n)
+	return word == roomstate.FoldForMatch(r.Name) || word == title || n > 1 && word == roomstate.Numbered(title, n)
 }
 
 func cutWord(s string, belongs func(rune) bool) (word, rest string) {
@@ -320,20 +308,7 @@ func cutWord(s string, belongs func(rune) bool) (word, rest string) {
 	return s[:len(s)-len(rest)], rest
 }
 
-// TextOf returns the text of a post, or the caption of a file.
-func TextOf(messageType string, body wire.Value) string { return textOf(messageType, body) }
-
-func textOf(messageType string, body wire.Value) string {
-	member := "message"
-	if messageType == file.ID {
-		member = "caption"
-	}
-	value, _ := body.Get(member)
-	text, _ := value.AsString()
-	return text
-}
-
-// MentionsAnyone reports whether the body of a post mentions another present member, or an agent.
-func (r Room) MentionsAnyone(self, messageType string, body wire.Value) bool {
-	return slices.ContainsFunc(r.MentionsOfAuthor(textOf(messageType, body)).Found, func(m Mention) bool { return m.Member.ACEID != self || m.Agent != "" })
+// OfOthers reports whether a text of this identity mentions another present member, or an agent.
+func OfOthers(r roomstate.Room, self, text string) bool {
+	return slices.ContainsFunc(FindAsAuthor(r, text).Found, func(m Mention) bool { return m.Member.ACEID != self || m.Agent != "" })
 }

@@ -1,21 +1,21 @@
-package room
+package mention
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
-func mentionRoom() Room {
-	return Room{Name: "work", Title: "team", Members: []Member{{ACEID: "a", Name: "ann"}, {ACEID: "b", Name: "bob"}}}
+func mentionRoom() roomstate.Room {
+	return roomstate.Room{Name: "work", Title: "team", Members: []roomstate.Member{{ACEID: "a", Name: "ann"}, {ACEID: "b", Name: "bob"}}}
 }
 
 func TestTheAuthorCountsOnlyMentionsThatOthersRecognise(t *testing.T) {
 	for text, want := range map[string]bool{"@bob": true, "@team/bob": true, "@work/bob": false, "@types/bob": false, "@ann": false} {
-		if got := mentionRoom().MentionsAnyone("a", profile.TextType, profile.TextBody(text)); got != want {
+		if got := OfOthers(mentionRoom(), "a", text); got != want {
 			t.Errorf("%q: %t, want %t", text, got, want)
 		}
 	}
@@ -34,10 +34,10 @@ func describe(m Mentions) string {
 	return strings.Join(words, " ")
 }
 
-func manyNamesRoom() Room {
+func manyNamesRoom() roomstate.Room {
 	r := mentionRoom()
 	for _, name := range strings.Fields("mary mary-jane o-brien j-r-smith ann-lee zoë fred fred-2 bob-2 agent-7 kim kim-park 张三 张三丰 ユーザー 민수 สมชาย straße οδυσσευς") {
-		r.Members = append(r.Members, Member{ACEID: name, Name: name, Gone: name == "fred" || name == "kim-park"})
+		r.Members = append(r.Members, roomstate.Member{ACEID: name, Name: name, Gone: name == "fred" || name == "kim-park"})
 	}
 	return r
 }
@@ -80,7 +80,7 @@ func TestMentions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for text, want := range texts {
-				if got := describe(manyNamesRoom().Mentions(text)); got != want {
+				if got := describe(Find(manyNamesRoom(), text)); got != want {
 					t.Errorf("%q: %q, want %q", text, got, want)
 				}
 			}
@@ -89,29 +89,16 @@ func TestMentions(t *testing.T) {
 }
 
 func TestAgentNameMayEndWithPunctuation(t *testing.T) {
-	if got := fmt.Sprint(mentionRoom().Mentions("ask @bob+api.").Found[0].Spellings()); got != "[api. api]" {
+	if got := fmt.Sprint(Find(mentionRoom(), "ask @bob+api.").Found[0].Spellings()); got != "[api. api]" {
 		t.Error(got)
 	}
 }
 
 func TestMentionable(t *testing.T) {
 	r := mentionRoom()
-	r.Members = append(r.Members, Member{ACEID: "f", Name: "fred", Gone: true})
-	if got := fmt.Sprint(r.Mentionable("a")); got != "[bob all]" {
+	r.Members = append(r.Members, roomstate.Member{ACEID: "f", Name: "fred", Gone: true})
+	if got := fmt.Sprint(Candidates(r, "a")); got != "[bob all]" {
 		t.Error(got)
-	}
-}
-
-func TestOwnerNumbersNamesThatLookAlike(t *testing.T) {
-	for wish, want := range map[string]string{
-		"B\u043eb": "b\u043eb-3", "ｂｏｂ": "ｂｏｂ-3", "b0b": "b0b-3", "rnary": "rnary-2", "a11": "a11-2", "fr\u0435d": "fr\u0435d-3", "Bob": "bob-3", "zoe": "zoe", "rob": "rob",
-	} {
-		if got := manyNamesRoom().distinctName("new", wish); got != want {
-			t.Errorf("%q becomes %q, want %q", wish, got, want)
-		}
-	}
-	if got := manyNamesRoom().distinctName("b", "Robert"); got != "bob" {
-		t.Errorf("a member is renamed to %q", got)
 	}
 }
 
@@ -120,7 +107,7 @@ func FuzzMentions(f *testing.F) {
 	f.Add("> q\n```\n@all\n```\n- `a` \\@ann @Mary Jane+ci https://x/@bob 请＠张三 @team/fred")
 	r := manyNamesRoom()
 	f.Fuzz(func(t *testing.T, text string) {
-		got := r.Mentions(text)
+		got := Find(r, text)
 		if len(got.Unmatched) > maxUnmatched || len(got.Found) > (len(r.Members)+1)*(maxMentionedAgents+1) {
 			t.Fatalf("too many: %s", describe(got))
 		}
@@ -128,14 +115,14 @@ func FuzzMentions(f *testing.F) {
 			if m.Member.Gone || m.Agent != "" && !threadid.IsAgentName(m.Agent) {
 				t.Fatalf("found %+v", m)
 			}
-			if again := describe(r.Mentions("@" + m.String())); again != m.String() {
+			if again := describe(Find(r, "@"+m.String())); again != m.String() {
 				t.Fatalf("@%s is read as %s", m, again)
 			}
 		}
-		if quoted := describe(r.Mentions("> " + strings.ReplaceAll(text, "\n", "\n> "))); quoted != "" {
+		if quoted := describe(Find(r, "> "+strings.ReplaceAll(text, "\n", "\n> "))); quoted != "" {
 			t.Fatalf("its quotation mentions %s", quoted)
 		}
-		if !r.MentionsMember("b", "@bob hi\n\n"+text) {
+		if !OfMember(r, "b", "@bob hi\n\n"+text) {
 			t.Fatal("it hides an earlier mention")
 		}
 	})

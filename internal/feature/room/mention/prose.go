@@ -1,9 +1,11 @@
-package room
+package mention
 
 import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 )
 
 // prose returns a text without the parts in which an "@" mentions nobody: code, quoted lines,
@@ -100,7 +102,7 @@ func codeSpanLength(text string) int {
 
 func isURLRune(r rune) bool {
 	if r >= utf8.RuneSelf {
-		return IsNameRune(r)
+		return roomstate.IsNameRune(r)
 	}
 	return !unicode.IsSpace(r) && !strings.ContainsRune("<>\"`", r)
 }

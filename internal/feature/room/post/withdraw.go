@@ -1,4 +1,4 @@
-package room
+package post
 
 import (
 	"cmp"
@@ -11,6 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/feature/notify"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
+	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -30,12 +32,12 @@ const maxEarlyWithdrawals = 1000
 
 // withdrawnRequestSeconds is how long the idempotency key of a withdrawn post is refused. It
 // equals the time for which the outbox keeps the key of a finished message.
-const withdrawnRequestSeconds = 30 * day
+const withdrawnRequestSeconds = 30 * queue.Day
 
-// ErrWithdrawn is the cause for which [Rooms.NewPost] refuses to repeat a withdrawn post.
+// ErrWithdrawn is the cause for which [Posts.NewPost] refuses to repeat a withdrawn post.
 var ErrWithdrawn = errors.New("the post with this idempotency key was withdrawn")
 
-// The causes for which [Rooms.Withdraw] refuses.
+// The causes for which [Posts.Withdraw] refuses.
 var (
 	ErrNoPost    = errors.New("no post has that ID")
 	ErrAmbiguous = errors.New("several posts have IDs that start like that")
@@ -49,7 +51,7 @@ type Caller struct {
 	Agent  string // the name of an agent or a handler, or ""
 }
 
-// Withdrawal is the result of [Rooms.Withdraw]. The lists have ACE IDs.
+// Withdrawal is the result of [Posts.Withdraw]. The lists have ACE IDs.
 type Withdrawal struct {
 	RoomID, PostID, Author string
 	Repeated               bool     // the post was withdrawn before, and nothing has changed
@@ -72,16 +74,16 @@ func (p postRef) idIn(room string) string { return Post{Room: room, ID: p.Post}.
 
 // Trace returns the post whose ID, or one of whose message IDs, starts with prefix. The prefix must
 // consist of hex digits and hyphens. Code: invalid_argument, with [ErrNoPost] or [ErrAmbiguous].
-func (r Rooms) Trace(ctx context.Context, prefix string) (t Trace, err error) {
-	err = r.view(ctx, func(tx txn) error {
+func (r Posts) Trace(ctx context.Context, prefix string) (t Trace, err error) {
+	err = r.view(ctx, func(tx Tx) error {
 		t, err = tx.findTrace(prefix)
 		return err
 	})
 	return t, err
 }
 
-func (tx txn) findTrace(prefix string) (Trace, error) {
-	ids, err := tx.texts(`SELECT id FROM post WHERE id >= ?1 AND id < ?2
+func (tx Tx) findTrace(prefix string) (Trace, error) {
+	ids, err := tx.Texts(`SELECT id FROM post WHERE id >= ?1 AND id < ?2
 		UNION SELECT id FROM post WHERE message_id >= ?1 AND message_id < ?2
 		UNION SELECT p.id FROM room_copy AS c CROSS JOIN post AS p ON p.room = c.room AND p.key = c.post AND p.own WHERE c.message_id >= ?1 AND c.message_id < ?2
 		UNION SELECT post_id FROM room_shared WHERE post_id >= ?1 AND post_id < ?2
@@ -100,7 +102,7 @@ func (tx txn) findTrace(prefix string) (Trace, error) {
 }
 
 // trace has only the post's ID if nothing is stored of it.
-func (tx txn) trace(postID string) (Trace, error) {
+func (tx Tx) trace(postID string) (Trace, error) {
 	t := Trace{PostID: postID}
 	p, found, err := tx.Store.Post(postID)
 	if err != nil || found {
@@ -119,9 +121,9 @@ func (tx txn) trace(postID string) (Trace, error) {
 	return t, err
 }
 
-// CheckWithdraw returns the error with which [Rooms.Withdraw] would refuse.
-func (r Rooms) CheckWithdraw(ctx context.Context, prefix string, by Caller) error {
-	return r.view(ctx, func(tx txn) error {
+// CheckWithdraw returns the error with which [Posts.Withdraw] would refuse.
+func (r Posts) CheckWithdraw(ctx context.Context, prefix string, by Caller) error {
+	return r.view(ctx, func(tx Tx) error {
 		t, err := tx.findTrace(prefix)
 		if err == nil && t.WithdrawnBy == "" {
 			_, err = tx.roleFor(t, by)
@@ -131,7 +133,7 @@ func (r Rooms) CheckWithdraw(ctx context.Context, prefix string, by Caller) erro
 }
 
 // roleFor returns the role in which a caller may withdraw a post.
-func (tx txn) roleFor(t Trace, by Caller) (string, error) {
+func (tx Tx) roleFor(t Trace, by Caller) (string, error) {
 	if by.Sender.IsAutomatic() {
 		wrote, err := tx.hasWritten(by, t.record)
 		if err == nil && !wrote {
@@ -139,11 +141,11 @@ func (tx txn) roleFor(t Trace, by Caller) (string, error) {
 		}
 		return asAuthor, err
 	}
-	if t.Author == tx.self {
+	if t.Author == tx.Self {
 		return asAuthor, nil
 	}
-	room, _, err := tx.room(t.RoomID)
-	if err == nil && (room.State != Joined || room.Owner != tx.self) {
+	room, err := tx.Room(t.RoomID)
+	if err == nil && (room.State != roomstate.Joined || room.Owner != tx.Self) {
 		err = fault.Wrap(fault.NotPermitted, ErrNotAuthor)
 	}
 	return asOwner, err
@@ -151,7 +153,7 @@ func (tx txn) roleFor(t Trace, by Caller) (string, error) {
 
 // hasWritten reports whether an agent or a handler is the author of a post. One without a name
 // must be the same kind of sender and have the same token.
-func (tx txn) hasWritten(by Caller, p store.Post) (bool, error) {
+func (tx Tx) hasWritten(by Caller, p store.Post) (bool, error) {
 	sender := policy.Sender(p.Sender)
 	if !p.Own || !sender.IsAutomatic() {
 		return false, nil
@@ -162,14 +164,14 @@ func (tx txn) hasWritten(by Caller, p store.Post) (bool, error) {
 }
 
 // Withdraw deletes a post here, stops its copies and asks the members to delete it. prefix is as
-// for [Rooms.Trace]. The owner of this identity is told if an agent has called.
+// for [Posts.Trace]. The owner of this identity is told if an agent has called.
 //
 // Codes: those of Trace; not_permitted, with [ErrNotAuthor] or [ErrNotAgents].
-func (r Rooms) Withdraw(ctx context.Context, prefix string, by Caller) (w Withdrawal, err error) {
+func (r Posts) Withdraw(ctx context.Context, prefix string, by Caller) (w Withdrawal, err error) {
 	if t, err := r.Trace(ctx, prefix); err == nil && t.WithdrawnBy == "" {
 		r.recheckLegacy(ctx, t.RoomID)
 	}
-	err = r.change(ctx, func(tx txn) error {
+	err = r.change(ctx, func(tx Tx) error {
 		t, err := tx.findTrace(prefix)
 		if w = (Withdrawal{RoomID: t.RoomID, PostID: t.PostID, Author: t.Author, Repeated: t.WithdrawnBy != ""}); err != nil || w.Repeated {
 			return err
@@ -182,7 +184,7 @@ func (r Rooms) Withdraw(ctx context.Context, prefix string, by Caller) (w Withdr
 		if err := tx.announceWithdrawal(t, body, &w); err != nil {
 			return err
 		}
-		if err := tx.withdraw(tx.self, body); err != nil || !by.Sender.IsAutomatic() {
+		if err := tx.withdraw(tx.Self, body); err != nil || !by.Sender.IsAutomatic() {
 			return err
 		}
 		return notify.Owner(tx.Store, "An agent has withdrawn one of its posts.", tx.Now)
@@ -195,18 +197,18 @@ func (r Rooms) Withdraw(ctx context.Context, prefix string, by Caller) (w Withdr
 
 // announceWithdrawal queues a withdrawal for everybody who may have the post. That includes the
 // members who joined later, because anybody may have shared it with them.
-func (tx txn) announceWithdrawal(t Trace, body withdrawBody, w *Withdrawal) error {
-	room, _, err := tx.room(t.RoomID)
+func (tx Tx) announceWithdrawal(t Trace, body withdrawBody, w *Withdrawal) error {
+	room, err := tx.Room(t.RoomID)
 	holders, err2 := tx.holders(room, t)
 	if err := cmp.Or(err, err2); err != nil || len(holders) == 0 {
 		return err
 	}
 	for _, m := range room.Members {
 		holds := slices.Contains(holders, m.ACEID)
-		if m.ACEID == tx.self || m.Gone && !holds {
+		if m.ACEID == tx.Self || m.Gone && !holds {
 			continue
 		}
-		queued, err := tx.startPostTask(postTask{membership: membership{room.ID, m.ACEID}, kind: withdrawType, body: string(encode(body)), expiresAt: tx.Now + ownerTaskSeconds})
+		queued, err := tx.startTask(queue.Task{Room: room.ID, Peer: m.ACEID, Kind: withdrawType, Body: string(queue.Encode(body)), ExpiresAt: tx.Now + queue.LongLifetime})
 		legacy, err2 := tx.isLegacy(room.ID, m.ACEID)
 		switch err := cmp.Or(err, err2); {
 		case err != nil:
@@ -223,28 +225,28 @@ func (tx txn) announceWithdrawal(t Trace, body withdrawBody, w *Withdrawal) erro
 }
 
 // holders returns the identities that may have a post, as far as this identity knows.
-func (tx txn) holders(room Room, t Trace) (peers []string, err error) {
+func (tx Tx) holders(room roomstate.Room, t Trace) (peers []string, err error) {
 	if !t.record.Own {
 		for _, m := range room.Present() {
 			if t.record.ID == "" || m.JoinedAt <= t.record.WrittenAt || m.ACEID == t.Author {
 				peers = append(peers, m.ACEID)
 			}
 		}
-		return append(peers, tx.self), nil
+		return append(peers, tx.Self), nil
 	}
 	// A restored store does not know which attempts were made after its backup.
-	return tx.texts(`SELECT c.peer FROM room_copy AS c CROSS JOIN outbox AS o USING (message_id) WHERE c.room = ?1 AND c.post = ?2
+	return tx.Texts(`SELECT c.peer FROM room_copy AS c CROSS JOIN outbox AS o USING (message_id) WHERE c.room = ?1 AND c.post = ?2
 		AND (o.attempts > 0 OR o.claimed_until <> 0 OR o.restored OR o.state = 'delivered' OR o.type = 'ace-toolkit:file:1' AND ?4)
 		UNION SELECT peer FROM room_share_post WHERE post_id = ?3`,
 		room.ID, t.ref.Post, t.PostID, feature.Approval(t.record.Approval) != feature.ApprovalMissing)
 }
 
-func (tx txn) onWithdraw(from string, body withdrawBody) error {
+func (tx Tx) onWithdraw(from string, body withdrawBody) error {
 	if err := body.check(from); err != nil {
 		return err
 	}
 	if body.As == asOwner {
-		owns, err := tx.exists("SELECT 1 FROM room WHERE id = ? AND owner = ?", body.Room, from)
+		owns, err := tx.Exists("SELECT 1 FROM room WHERE id = ? AND owner = ?", body.Room, from)
 		if err != nil || !owns { // the sender repeats it, so a transfer has time to arrive
 			return cmp.Or[error](err, fault.New(fault.NotPermitted, "the sender does not own the room"))
 		}
@@ -255,26 +257,26 @@ func (tx txn) onWithdraw(from string, body withdrawBody) error {
 	return tx.withdraw(from, body)
 }
 
-// ownerUnproven is the Ref of an [EntryOwner] for an owner who has admitted this identity again,
+// OwnerUnproven is the Ref of an [EntryOwner] for an owner who has admitted this identity again,
 // and is not the owner whom it followed before.
-const ownerUnproven = "unproven"
+const OwnerUnproven = "unproven"
 
 // predatesOwner reports whether a post was stored before the room got an unproven owner. Any former
 // member can invite this identity under the room's ID, and must not be able to delete what it has kept.
-func (tx txn) predatesOwner(body withdrawBody) (bool, error) {
-	return tx.exists(`SELECT 1 FROM room_entry INDEXED BY room_entry_change WHERE kind <> 'post' AND room = ?1 AND +kind = 'owner' AND ref = ?2
+func (tx Tx) predatesOwner(body withdrawBody) (bool, error) {
+	return tx.Exists(`SELECT 1 FROM room_entry INDEXED BY room_entry_change WHERE kind <> 'post' AND room = ?1 AND +kind = 'owner' AND ref = ?2
 		AND +seq > coalesce((SELECT seq FROM room_entry INDEXED BY room_entry_post WHERE kind = 'post' AND room = ?1 AND ref = ?3 AND member = ?4),
-			(SELECT entry FROM room_shared WHERE post_id = ?5))`, body.Room, ownerUnproven, body.Post, body.Author, body.idIn(body.Room))
+			(SELECT entry FROM room_shared WHERE post_id = ?5))`, body.Room, OwnerUnproven, body.Post, body.Author, body.idIn(body.Room))
 }
 
 // withdraw applies and stores a withdrawal whose sender has its role.
-func (tx txn) withdraw(from string, body withdrawBody) error {
+func (tx Tx) withdraw(from string, body withdrawBody) error {
 	postID := body.idIn(body.Room)
 	requestID, err := tx.requestOf(body)
 	if err != nil {
 		return err
 	}
-	err = tx.run("INSERT OR IGNORE INTO room_withdrawal VALUES (NULL, ?, ?, ?, ?, ?, 0, ?, ?)", postID, from, body.As, body.Room, body.Author, tx.Now, requestID)
+	err = tx.Run("INSERT OR IGNORE INTO room_withdrawal VALUES (NULL, ?, ?, ?, ?, ?, 0, ?, ?)", postID, from, body.As, body.Room, body.Author, tx.Now, requestID)
 	if err != nil {
 		return err
 	}
@@ -286,7 +288,7 @@ func (tx txn) withdraw(from string, body withdrawBody) error {
 	if err != nil {
 		return err
 	}
-	if erased || from == tx.self {
+	if erased || from == tx.Self {
 		if err := tx.noteApplied(postID, from, body.As, messageIDs...); err != nil {
 			return err
 		}
@@ -296,13 +298,13 @@ func (tx txn) withdraw(from string, body withdrawBody) error {
 			return err
 		}
 	}
-	return tx.run(`DELETE FROM room_withdrawal WHERE seq IN (SELECT seq FROM room_withdrawal WHERE sender = ? AND applied = 0
+	return tx.Run(`DELETE FROM room_withdrawal WHERE seq IN (SELECT seq FROM room_withdrawal WHERE sender = ? AND applied = 0
 		ORDER BY seq DESC LIMIT -1 OFFSET ?)`, from, int64(maxEarlyWithdrawals))
 }
 
 // requestOf returns the idempotency key with which this identity has written a post, or "".
-func (tx txn) requestOf(body withdrawBody) (requestID string, err error) {
-	if body.Author == tx.self && body.As != asSharer {
+func (tx Tx) requestOf(body withdrawBody) (requestID string, err error) {
+	if body.Author == tx.Self && body.As != asSharer {
 		_, err = tx.Row("SELECT request_id FROM room_copy CROSS JOIN outbox USING (message_id) WHERE room = ? AND post = ? AND +request_id <> ''",
 			[]any{body.Room, body.Post}, &requestID)
 	}
@@ -311,8 +313,8 @@ func (tx txn) requestOf(body withdrawBody) (requestID string, err error) {
 
 // refuseWithdrawnRequest fails with [ErrWithdrawn] for the idempotency key of a withdrawn post. A
 // caller that repeats its request would otherwise post the text again.
-func (tx txn) refuseWithdrawnRequest(room, requestID string) error {
-	withdrawn, err := tx.exists("SELECT 1 FROM room_withdrawal WHERE room = ? AND request_id = ? AND at > ?", room, requestID, tx.Now-withdrawnRequestSeconds)
+func (tx Tx) refuseWithdrawnRequest(room, requestID string) error {
+	withdrawn, err := tx.Exists("SELECT 1 FROM room_withdrawal WHERE room = ? AND request_id = ? AND at > ?", room, requestID, tx.Now-withdrawnRequestSeconds)
 	if withdrawn {
 		return fault.Wrap(fault.InvalidArgument, ErrWithdrawn)
 	}
@@ -320,19 +322,19 @@ func (tx txn) refuseWithdrawnRequest(room, requestID string) error {
 }
 
 // noteApplied records that a withdrawal has met its post, and which message IDs the post had.
-func (tx txn) noteApplied(postID, sender, role string, messageIDs ...string) error {
-	err := tx.run("UPDATE room_withdrawal SET applied = 1 WHERE post_id = ? AND sender = ? AND role = ?", postID, sender, role)
+func (tx Tx) noteApplied(postID, sender, role string, messageIDs ...string) error {
+	err := tx.Run("UPDATE room_withdrawal SET applied = 1 WHERE post_id = ? AND sender = ? AND role = ?", postID, sender, role)
 	for i := 0; err == nil && i < len(messageIDs); i++ {
-		err = tx.run("INSERT OR IGNORE INTO room_withdrawn_message SELECT ?, seq FROM room_withdrawal WHERE post_id = ? AND sender = ? AND role = ?",
+		err = tx.Run("INSERT OR IGNORE INTO room_withdrawn_message SELECT ?, seq FROM room_withdrawal WHERE post_id = ? AND sender = ? AND role = ?",
 			messageIDs[i], postID, sender, role)
 	}
 	return err
 }
 
 // erasePost deletes a post wherever it is stored, and turns its entry into a mark.
-func (tx txn) erasePost(from string, body withdrawBody) (messageIDs []string, erased bool, err error) {
+func (tx Tx) erasePost(from string, body withdrawBody) (messageIDs []string, erased bool, err error) {
 	postID := body.idIn(body.Room)
-	if err := tx.run(`UPDATE room_entry SET kind = ?, detail = ? WHERE seq = (SELECT entry FROM room_shared WHERE post_id = ?)`, string(EntryWithdrawn), from, postID); err != nil {
+	if err := tx.Run(`UPDATE room_entry SET kind = ?, detail = ? WHERE seq = (SELECT entry FROM room_shared WHERE post_id = ?)`, string(EntryWithdrawn), from, postID); err != nil {
 		return nil, false, err
 	}
 	shared, err := tx.Erase("DELETE FROM room_shared WHERE post_id = ?", postID)
@@ -343,10 +345,10 @@ func (tx txn) erasePost(from string, body withdrawBody) (messageIDs []string, er
 	if err != nil {
 		return nil, false, err
 	}
-	if body.Author == tx.self {
-		messageIDs, err = tx.texts("SELECT message_id FROM room_copy WHERE room = ? AND post = ?", body.Room, body.Post)
+	if body.Author == tx.Self {
+		messageIDs, err = tx.Texts("SELECT message_id FROM room_copy WHERE room = ? AND post = ?", body.Room, body.Post)
 	} else { // also one that is outside the room, because its author is not on the roster yet
-		messageIDs, err = tx.texts("SELECT message_id FROM room_received WHERE room = ? AND post = ? AND peer = ?", body.Room, body.Post, body.Author)
+		messageIDs, err = tx.Texts("SELECT message_id FROM room_received WHERE room = ? AND post = ? AND peer = ?", body.Room, body.Post, body.Author)
 	}
 	if err == nil && len(messageIDs) > 0 {
 		err = tx.eraseMessage(from, body, messageIDs[0])
@@ -356,7 +358,7 @@ func (tx txn) erasePost(from string, body withdrawBody) (messageIDs []string, er
 }
 
 // eraseMessage deletes the message of a post, with all copies and the content of a file.
-func (tx txn) eraseMessage(from string, body withdrawBody, messageID string) error {
+func (tx Tx) eraseMessage(from string, body withdrawBody, messageID string) error {
 	postID := body.idIn(body.Room)
 	p, found, err := tx.Store.Post(postID)
 	if err != nil {
@@ -370,7 +372,7 @@ func (tx txn) eraseMessage(from string, body withdrawBody, messageID string) err
 		return err
 	}
 	// The mark is a new entry, so that a listener reports it.
-	if err := tx.run(`INSERT INTO room_entry SELECT NULL, e.room, e.at, ?, ?, NULL, ?, ? FROM mail AS m CROSS JOIN room_entry AS e ON e.source = m.source
+	if err := tx.Run(`INSERT INTO room_entry SELECT NULL, e.room, e.at, ?, ?, NULL, ?, ? FROM mail AS m CROSS JOIN room_entry AS e ON e.source = m.source
 		WHERE m.folder IN ('inbox', 'archive', 'trash') AND m.position = ?`, body.Author, string(EntryWithdrawn), postID, from, mail.Position); err != nil {
 		return err
 	}
@@ -378,7 +380,7 @@ func (tx txn) eraseMessage(from string, body withdrawBody, messageID string) err
 }
 
 // eraseWithheld deletes a post from the quarantine, and returns its message IDs.
-func (tx txn) eraseWithheld(body withdrawBody) (ids []string, err error) {
+func (tx Tx) eraseWithheld(body withdrawBody) (ids []string, err error) {
 	var id, threadID string
 	err = tx.Rows("SELECT message_id, thread_id FROM withheld WHERE +peer = ? AND thread_id GLOB 'room/*' /* scans: the quarantine is bounded */", []any{body.Author}, func() error {
 		if p, ok := threadid.ParsePost(threadID); ok && p.Room == body.Room && p.ID == body.Post {
@@ -392,8 +394,8 @@ func (tx txn) eraseWithheld(body withdrawBody) (ids []string, err error) {
 	return ids, err
 }
 
-// discards reports whether a post arrives after its withdrawal. It then adds the post's mark.
-func (tx txn) discards(m feature.Message) (bool, error) {
+// Discards reports whether a post arrives after its withdrawal. It then adds the post's mark.
+func (tx Tx) Discards(m feature.Message) (bool, error) {
 	p, ok := ParsePost(m.Type, m.ThreadID)
 	if !ok {
 		return false, nil
@@ -405,7 +407,7 @@ func (tx txn) discards(m feature.Message) (bool, error) {
 	if err != nil || !withdrawn {
 		return false, err
 	}
-	member, err := tx.bothBelong(p.Room, m.Peer)
+	member, err := tx.BothBelong(p.Room, m.Peer)
 	if err != nil || !member || applied {
 		return true, err
 	}

@@ -1,4 +1,4 @@
-package room
+package post
 
 import (
 	"github.com/ace-toolkit/ace/core/fault"
