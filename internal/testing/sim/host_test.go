@@ -429,6 +429,7 @@ func (h *host) expect(what string, err error, codes ...fault.Code) {
 	case h.excused() && h.withdrew && refusedAs(err, fault.StaleDescriptor): // the host forgot its last descriptor, and the relay no longer serves it
 	case h.w.anyExcused() && code == fault.StaleDescriptor: // from a peer that forgot its last descriptor
 	case code == fault.KELConflict && (what == "decide" || what == "accept") && h.w.anyRecovered(): // the request predates the fork
+	case code == fault.KELConflict && h.w.anyRecovered() && h.relayServesSupersededLog():
 	case code == fault.InvalidAuthorization && h.seesADescriptorEnded():
 	case code == fault.InvalidAuthorization && errors.Is(err, delivery.ErrNoReply) && h.heldAnOutdatedRequest():
 	case code == fault.UnknownPeer && (what == "decide" || what == "accept") && h.heldAnOutdatedRequest(): // no relay has a current one

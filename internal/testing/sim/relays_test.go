@@ -9,7 +9,9 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 // mostRelays is how many relays a world can grow to.
@@ -97,15 +99,15 @@ func triesEveryRelay(h *host, before, after *view) string {
 		if p == nil || was != nil && was.Attempts == e.Attempts || h.unsure {
 			continue
 		}
-		tried := p.relays()
+		tried := distinct(p.tried)
 		if e.LastError == "" && len(tried) > 1 {
 			h.w.count("accepted by a later relay")
 		}
 		allTried := func(listed []string) bool {
-			if h.w.plan.mode.concurrent { // a relay that was slow goes last for a while
-				slices.SortFunc(tried, func(a, b string) int { return slices.Index(listed, a) - slices.Index(listed, b) })
-			}
-			return slices.Equal(tried, listed)
+			byRank := func(a, b string) int { return slices.Index(listed, a) - slices.Index(listed, b) }
+			// In a concurrent world, a relay that was slow goes last for a while.
+			inOrder := h.w.plan.mode.concurrent || slices.IsSortedFunc(p.led, byRank)
+			return inOrder && slices.Equal(slices.SortedFunc(slices.Values(tried), byRank), listed)
 		}
 		if e.LastError != "" && !slices.ContainsFunc(p.listed, allTried) {
 			return fmt.Sprintf("%s failed after %s of %s", e.MessageID, p.tried, p.listed[0])
@@ -118,18 +120,42 @@ func triesEveryRelay(h *host, before, after *view) string {
 type post struct {
 	first  *call
 	listed [][]string // the recipient's relays in each of [host.states]
-	tried  []string
+	tried  []string   // the relay of each request that carried it
+	led    []string   // the same, for the requests in which it came first
 }
 
-// relays returns the relays that have had the packet, in the order of their first request.
-// A relay gets it twice when a failed batch is repeated as single posts.
-func (p *post) relays() (relays []string) {
-	for _, relay := range p.tried {
-		if !slices.Contains(relays, relay) {
-			relays = append(relays, relay)
+// record notes a request that carries the packet. A later entry of a batch goes to the relay
+// that the first entry has reached, so it says nothing about the packet's own order of relays.
+func (p *post) record(c *call) {
+	p.tried = append(p.tried, c.to.url())
+	if len(c.before) == 0 {
+		p.led = append(p.led, c.to.url())
+	}
+}
+
+// distinct removes repeats. A relay gets a packet twice when a failed batch is repeated as
+// single posts.
+func distinct(relays []string) []string { return slices.Compact(slices.Sorted(slices.Values(relays))) }
+
+// relayServesSupersededLog reports whether a relay has missed a recovery that the host has
+// pinned, and still serves a document under the old log. That is kel_conflict (01#pinning).
+func (h *host) relayServesSupersededLog() bool {
+	for peer, pin := range h.load().pins {
+		for _, r := range h.w.relays {
+			for _, path := range []string{"/v1/descriptor/", "/v1/card/"} {
+				served := httptest.NewRecorder()
+				r.handler.ServeHTTP(served, httptest.NewRequest(http.MethodGet, r.url()+path+peer, nil))
+				document, _ := wire.Parse(served.Body.Bytes(), wire.MaxJSONDepth)
+				log, _ := document.Get("kel")
+				if old, err := h.w.kels.Verify(log, h.clock()); err == nil {
+					if outcome, _, _ := kel.Reconcile(old, pin); outcome == kel.Recovered {
+						return true
+					}
+				}
+			}
 		}
 	}
-	return relays
+	return false
 }
 
 // checkRelays checks that, after an upkeep without failures, every relay serves the one

@@ -177,10 +177,11 @@ func (h *host) checkSend(c *call) {
 	digest := sha256.Sum256(c.body)
 	if p := h.posted[digest]; p != nil {
 		c.peer, c.issues, c.answers, c.message, c.attempt, c.again = p.first.peer, p.first.issues, p.first.answers, p.first.message, p.first.attempt, true
-		p.tried = append(p.tried, c.to.url())
+		p.record(c)
 		return
 	}
-	p := &post{first: c, tried: []string{c.to.url()}}
+	p := &post{first: c}
+	p.record(c)
 	h.posted[digest] = p
 	s, err := h.readSend(c)
 	if err != nil {

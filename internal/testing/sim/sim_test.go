@@ -144,6 +144,8 @@ func TestWorldsThatBrokeARule(t *testing.T) {
 		drawPlan(62000248),           // the host dies in the commit that queues a file
 		drawPlan(59000945),           // a recovery proof replaces the permit that has just left
 		drawPlan(65000655),           // a sealed permit makes a message due right after its attempt
+		drawPlan(91300314),           // a packet reaches the second relay first, in another packet's batch
+		drawPlan(52300042),           // a home relay that missed a recovery serves the old card record
 	}) {
 		if w := play(t, stages, p); w.broken != nil {
 			t.Errorf("seed %d broke %s", p.seed, w.broken)
