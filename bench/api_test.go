@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // BenchmarkAPISend compares ace api serve with the command line. Each side has its own
@@ -19,7 +21,8 @@ import (
 // "one" reports the median time of a call ÷ that of an ace send process. "concurrent"
 // reports the rate of 16 clients ÷ that of ace send --batch, for 960 messages to one peer.
 func BenchmarkAPISend(b *testing.B) {
-	const clients, messages = 16, 960
+	const clients = 16
+	messages := testsize.Bench(960, clients)
 	k := newMCPKit(b, "api", "command")
 	send := k.api(b, "api")
 	peers := 0
@@ -71,8 +74,8 @@ func BenchmarkAPISend(b *testing.B) {
 			running.Wait()
 			concurrent = append(concurrent, time.Since(start))
 		}
-		b.ReportMetric(messages/median(concurrent).Seconds(), "api-sends/s")
-		b.ReportMetric(messages/median(batches).Seconds(), "batch-sends/s")
+		b.ReportMetric(float64(messages)/median(concurrent).Seconds(), "api-sends/s")
+		b.ReportMetric(float64(messages)/median(batches).Seconds(), "batch-sends/s")
 		b.ReportMetric(micro(median(batches))/micro(median(concurrent)), "ratio")
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // dedupKit is a seen store on disk.
@@ -60,7 +61,8 @@ func sender(i int) string { return fmt.Sprintf("ace:sha256:%064x", i) }
 // seen store of 100,000 entries that is full, 100 in a transaction ÷ that for one
 // of 1,000 entries. Each message makes the store evict another.
 func BenchmarkDedup(b *testing.B) {
-	const small, large, count = 1000, 100_000, 100
+	const small, count = 1000, 100
+	large := testsize.Bench(100_000, small)
 	for _, c := range []struct {
 		name string
 		from func(capacity int) func(i int) string
@@ -77,7 +79,7 @@ func BenchmarkDedup(b *testing.B) {
 		{"of a sender each", func(int) func(int) string { return sender }},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			base, full := newDedupKit(b, small, c.from(small)), newDedupKit(b, large, c.from(large))
+			base, full := newDedupKit(b, small, c.from(small)), newDedupKit(b, int64(large), c.from(large))
 			var ratio, micros []float64
 			for b.Loop() {
 				before := processor(b, func() { base.take(b, count, c.from(small)) })

@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // faraway is a network with a time that each round trip takes, in nanoseconds.
@@ -64,7 +65,9 @@ func pull(b *testing.B, e *core.Endpoint) {
 // away and the sender's store on disk. "ratio" is the time that takes ÷ the round
 // trips of the messages by themselves, eight at a time.
 func BenchmarkSendQueued(b *testing.B) {
-	const peers, messages, atOnce, roundTrip = 50, 1000, 8, 20 * time.Millisecond
+	const atOnce, roundTrip = 8, 20 * time.Millisecond
+	peers, messages := testsize.Bench(50, 2), testsize.Bench(1000, 8)
+	alone := time.Duration(messages) * roundTrip / atOnce
 	dir := b.TempDir()
 	url, stop := startRelay(b, filepath.Join(dir, "relay"))
 	defer stop()
@@ -100,12 +103,15 @@ func BenchmarkSendQueued(b *testing.B) {
 			pull(b, peer)
 		}
 		pull(b, sender)
-		ratio = append(ratio, float64(took)/float64(messages*roundTrip/atOnce))
+		ratio = append(ratio, float64(took)/float64(alone))
 		b.StartTimer()
 	}
 	b.ReportMetric(median(ratio), "ratio")
-	b.ReportMetric(messages/(median(ratio)*(messages*roundTrip/atOnce).Seconds()), "messages/s")
+	b.ReportMetric(float64(messages)/(median(ratio)*alone.Seconds()), "messages/s")
 }
+
+// crowd returns the number of messages in a large store.
+func crowd() int { return testsize.Bench(100_000, 100) }
 
 // crowded fills a store with peers and messages, of whom nothing is due. Permits
 // issued under the delegation are not.
@@ -180,7 +186,7 @@ func BenchmarkUpkeep(b *testing.B) {
 		defer stores[i].Close()
 	}
 	delegation := id.State().Events()[id.State().Delegated().Seq].Hash
-	must(b, stores[1].Update(b.Context(), func(tx *store.Tx) error { return crowded(tx, 10_000, 100_000, delegation, now) }))
+	must(b, stores[1].Update(b.Context(), func(tx *store.Tx) error { return crowded(tx, crowd()/10, crowd(), delegation, now) }))
 	for _, rows := range []int{0, 100} {
 		b.Run(fmt.Sprintf("%d rows due", rows), func(b *testing.B) {
 			var ratio, micros []float64
@@ -222,7 +228,7 @@ func BenchmarkMemory(b *testing.B) {
 		if i == 1 {
 			s, err := store.Open(b.Context(), path, vault)
 			must(b, err)
-			must(b, s.Update(b.Context(), func(tx *store.Tx) error { return crowded(tx, 10_000, 100_000, "d", now) }))
+			must(b, s.Update(b.Context(), func(tx *store.Tx) error { return crowded(tx, crowd()/10, crowd(), "d", now) }))
 			must(b, s.Close())
 		}
 		before := heap()
@@ -240,7 +246,7 @@ func BenchmarkMemory(b *testing.B) {
 			}
 			waiting = append(waiting, list...)
 		}
-		if i == 1 && len(waiting) != 50_000 {
+		if i == 1 && len(waiting) != crowd()/2 {
 			b.Fatalf("%d messages wait", len(waiting))
 		}
 		queued = heap() - before - grown[i]

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // BenchmarkListeners is a machine with a hundred identities, each with a listener
@@ -19,7 +21,7 @@ import (
 // them has of the memory of the machine, shared pages by the share of each, and
 // what it takes of a processor.
 func BenchmarkListeners(b *testing.B) {
-	const count, idle = 100, 20 * time.Second
+	count, idle := testsize.Bench(100, 1), testsize.Bench(20*time.Second, time.Millisecond)
 	k := newStartupKit(b)
 	k.serve(b)
 	k.env = append(k.env, "ACE_RELAY=dev", "ACE_ALLOW_LOOPBACK=1")
@@ -45,8 +47,8 @@ func BenchmarkListeners(b *testing.B) {
 			busy += ticks(b, l.Process.Pid)
 			memory += pss(b, l.Process.Pid)
 		}
-		b.ReportMetric(float64(memory)/count/1024, "MiB/listener")
-		b.ReportMetric(float64(busy)*10/count/idle.Minutes(), "cpu-ms/minute")
+		b.ReportMetric(float64(memory)/float64(count)/1024, "MiB/listener")
+		b.ReportMetric(float64(busy)*10/float64(count)/idle.Minutes(), "cpu-ms/minute")
 	}
 	b.ReportMetric(0, "ns/op")
 }

@@ -82,7 +82,7 @@ func BenchmarkMCPSend(b *testing.B) {
 func BenchmarkMCPInbox(b *testing.B) {
 	k := newMCPKit(b, "small", "large")
 	k.fill(b, "small", 100)
-	k.fill(b, "large", 100_000)
+	k.fill(b, "large", crowd())
 	small, large := k.agent(b, "small"), k.agent(b, "large")
 	for _, name := range []string{"unread", "all"} {
 		b.Run(name, func(b *testing.B) {

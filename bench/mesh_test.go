@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 var meshMessages = flag.Int("mesh-messages", 1000, "messages in a batch of BenchmarkMeshLink")
@@ -94,12 +96,11 @@ func (p *meshPair) send(lines int) time.Duration {
 // with the same command through a working relay. The two take turns, and the ratio is that
 // of the medians. The targets are 1.5 for one message and 1 for a batch.
 func BenchmarkMeshLink(b *testing.B) {
-	ace := filepath.Join(b.TempDir(), "ace")
-	new(startupKit).build(b, ace, "../cmd/ace")
+	ace := aceProgram(b)
 	for _, c := range []struct {
 		name  string
 		lines int
-	}{{"one", 1}, {"batch", *meshMessages}} {
+	}{{"one", 1}, {"batch", testsize.Bench(*meshMessages, 2)}} {
 		b.Run(c.name, func(b *testing.B) {
 			relayed, linked := newMeshPair(b, ace, false), newMeshPair(b, ace, true)
 			relayed.send(1)

@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/config"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // BenchmarkIdleListenerAgainstBaseline runs idle listeners of this version and of an
@@ -24,7 +25,7 @@ func BenchmarkIdleListenerAgainstBaseline(b *testing.B) {
 	if *baseline == "" {
 		b.Skip("needs -baseline")
 	}
-	const count, settle, idle = 5, 40 * time.Second, 2 * time.Minute
+	count, settle, idle := testsize.Bench(5, 1), testsize.Bench(40*time.Second, 0), testsize.Bench(2*time.Minute, 3*time.Second)
 	ours := newStartupKit(b)
 	dir := b.TempDir()
 	old := &startupKit{ace: *baseline, env: append(slices.Clone(ours.env), "ACE_HOME="+filepath.Join(dir, "home"), "XDG_CONFIG_HOME="+filepath.Join(dir, "config"))}
@@ -45,8 +46,8 @@ func BenchmarkIdleListenerAgainstBaseline(b *testing.B) {
 		now, before := -runTime(b, pids[ours]), -runTime(b, pids[old])
 		time.Sleep(idle)
 		now, before = now+runTime(b, pids[ours]), before+runTime(b, pids[old])
-		b.ReportMetric(micro(now)/count/idle.Minutes(), "ours-µs/minute")
-		b.ReportMetric(micro(before)/count/idle.Minutes(), "baseline-µs/minute")
+		b.ReportMetric(micro(now)/float64(count)/idle.Minutes(), "ours-µs/minute")
+		b.ReportMetric(micro(before)/float64(count)/idle.Minutes(), "baseline-µs/minute")
 		b.ReportMetric(micro(now)/micro(before), "ratio")
 	}
 	b.ReportMetric(0, "ns/op")

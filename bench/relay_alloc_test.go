@@ -9,26 +9,23 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-)
 
-// What one measurement sends: a load with few and one with many sends. Both
-// register and prepare the same, so that the difference is the sends alone.
-const (
-	fewSends  = 500
-	manySends = 4_500
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // BenchmarkRelayAllocations reports the bytes that a relay allocates for a send
 // of 14 KB whose permit it knows, in its whole process. Must be at most 6 KB.
 // The clients are in a process of their own.
 func BenchmarkRelayAllocations(b *testing.B) {
+	// Both loads register and prepare the same, so that the difference is the sends alone.
+	fewSends, manySends := testsize.Bench[int64](500, 32), testsize.Bench[int64](4_500, 64)
 	ace := aceProgram(b)
 	url, stop := startRelay(b, filepath.Join(b.TempDir(), "data"))
 	defer stop()
 	var each []float64
 	for b.Loop() {
 		few, many := allocated(b, ace, url, fewSends), allocated(b, ace, url, manySends)
-		each = append(each, float64(many-few)/(manySends-fewSends))
+		each = append(each, float64(many-few)/float64(manySends-fewSends))
 	}
 	reportSpread(b, each, "B/send")
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
 
@@ -37,7 +38,7 @@ const (
 // 1.5. Half of the others are behind the page in the same queue, the rest in
 // other queues. ACE_BENCH_QUEUED says how many there are.
 func BenchmarkRelayInboxPage(b *testing.B) {
-	queued := 20_000
+	queued := testsize.Bench(20_000, 100)
 	if text := os.Getenv("ACE_BENCH_QUEUED"); text != "" {
 		var err error
 		queued, err = strconv.Atoi(text)
@@ -47,14 +48,14 @@ func BenchmarkRelayInboxPage(b *testing.B) {
 	defer stopFull()
 	empty, stopEmpty := newPageReader(b, 0)
 	defer stopEmpty()
-	for range 20 {
+	for range testsize.Bench(20, 1) {
 		full.read(b)
 		empty.read(b)
 	}
 	var ratios []float64
 	for b.Loop() {
 		var withMany, alone []time.Duration
-		for range pageReads {
+		for range testsize.Bench(pageReads, 1) {
 			withMany = append(withMany, full.read(b))
 			alone = append(alone, empty.read(b))
 		}

@@ -31,10 +31,9 @@ func newStartupKit(b *testing.B) *startupKit {
 	must(b, os.Mkdir(filepath.Dir(source), 0o700))
 	must(b, os.WriteFile(source, []byte(helloWorld), 0o600))
 	k := &startupKit{
-		ace: filepath.Join(dir, "ace"), hello: filepath.Join(dir, "hello-world"),
+		ace: aceProgram(b), hello: filepath.Join(dir, "hello-world"),
 		env: append(os.Environ(), "ACE_HOME="+filepath.Join(dir, "home"), "XDG_CONFIG_HOME="+filepath.Join(dir, "config")),
 	}
-	k.build(b, k.ace, "../cmd/ace")
 	k.build(b, k.hello, source)
 	k.run(b, k.ace, "init", "--yes", "--no-publish", "--relay", "https://relay.example")
 	return k

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"os/signal"
 	"strings"
@@ -73,6 +74,9 @@ func run(ctx context.Context, o options) error {
 			return err
 		}
 		for _, r := range rows {
+			if !(r.result > 0) || math.IsInf(r.result, 0) {
+				return fmt.Errorf("a side of %q has not run: %s", r.name, r.sides)
+			}
 			fmt.Fprintf(w, "%s\t%.3g\t%s\t%s\n", r.name, r.result, r.goal, r.sides)
 		}
 	}

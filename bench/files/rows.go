@@ -14,7 +14,8 @@ var roles = []string{"send", "relay", "listen", "save"}
 
 // wireRows counts the bytes of all connections to the relay, including their HTTP headers.
 func wireRows(ctx context.Context, o options) ([]row, error) {
-	const size, recipients = 20_000_000, 5
+	const recipients = 5
+	size := min(20_000_000, o.size<<20)
 	line := &proxy{}
 	s := newStage(ctx, o.ace, line)
 	source := s.randomFile(size)
@@ -31,8 +32,8 @@ func wireRows(ctx context.Context, o options) ([]row, error) {
 	upAll, _ := line.take()
 	sides := func(a, b int64) string { return fmt.Sprintf("%d bytes, %d bytes", a, b) }
 	return []row{
-		{"bytes to the relay per byte of 20 MB", "≤ 1.05", ratio(up, size), sides(up, size)},
-		{"bytes from the relay per byte of 20 MB", "≤ 1.05", ratio(down, size), sides(down, size)},
+		{"bytes to the relay per byte of the file", "≤ 1.05", ratio(up, size), sides(up, size)},
+		{"bytes from the relay per byte of the file", "≤ 1.05", ratio(down, size), sides(down, size)},
 		{"bytes to the relay for five recipients ÷ for one", "≤ 1.1", ratio(upAll, up), sides(upAll, up)},
 	}, s.close()
 }
@@ -110,7 +111,7 @@ func textRows(ctx context.Context, o options) ([]row, error) {
 		return time.Since(start)
 	}
 	var alone, during []time.Duration
-	for range 21 {
+	for range 7 * o.rounds {
 		alone = append(alone, text())
 	}
 	sender := s.command(s.send("--file", s.randomFile(o.size<<20))...)

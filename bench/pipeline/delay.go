@@ -15,11 +15,7 @@ const roundTrip = 40 * time.Millisecond
 // delayedRows counts the messages to one peer per round trip, for whole commands.
 func delayedRows(s *stage, o options, crypto cryptoCost) []row {
 	far := newStageWith(s.ctx, o.ace, (*stage).startDelayedRelay)
-	defer func() {
-		if err := far.close(); s.err == nil {
-			s.err = err
-		}
-	}()
+	defer s.closeOther(far)
 	var sent, received []time.Duration
 	for round := range o.rounds {
 		f := far.batch(o.batch)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"os/signal"
 	"syscall"
@@ -68,6 +69,11 @@ func run(ctx context.Context, o options) error {
 		rows = append(rows, m.measure(s, o, crypto)...)
 		if err := s.close(); err != nil {
 			return err
+		}
+	}
+	for _, r := range rows {
+		if !(r.ratio > 0) || math.IsInf(r.ratio, 0) {
+			return fmt.Errorf("a side of %q has not run: %s", r.name, r.sides)
 		}
 	}
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)

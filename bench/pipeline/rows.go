@@ -13,8 +13,7 @@ func queueRows(s *stage, o options, _ cryptoCost) []row {
 	var old *stage
 	if o.baseline != "" {
 		old = newStage(s.ctx, o.baseline)
-		closeErr := old.close()
-		defer func() { s.err = cmp.Or(s.err, closeErr) }()
+		defer s.closeOther(old)
 	}
 	var now, before, crypto []time.Duration
 	for round := range o.rounds {
@@ -43,8 +42,7 @@ func baselineSendRows(s *stage, o options, crypto cryptoCost) []row {
 		return nil
 	}
 	old := newStage(s.ctx, o.baseline)
-	closeErr := old.close()
-	defer func() { s.err = cmp.Or(s.err, closeErr) }()
+	defer s.closeOther(old)
 	var took, cpu [2][]time.Duration
 	for range o.singles {
 		for i, side := range []*stage{s, old} {

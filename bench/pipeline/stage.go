@@ -55,6 +55,12 @@ func (s *stage) close() error {
 	return cmp.Or(s.err, removeErr)
 }
 
+// closeOther closes the other side of a comparison, and fails s if that side has failed.
+func (s *stage) closeOther(other *stage) {
+	err := other.close()
+	s.err = cmp.Or(s.err, err)
+}
+
 func (s *stage) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(s.ctx, program, args...)
 	cmd.Env = []string{

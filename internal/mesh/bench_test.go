@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // loopbackLink returns both ends of a proven link over TCP on loopback.
@@ -78,7 +79,7 @@ func BenchmarkForward(b *testing.B) {
 // keeps after it has carried a large frame. Kernel buffers are not included. The
 // target is at most 256 KiB.
 func BenchmarkIdleLink(b *testing.B) {
-	const links = 32
+	links := testsize.Bench(32, 1)
 	inUse := func() float64 {
 		var m runtime.MemStats
 		for range 4 { // a stack shrinks by half per collection
@@ -111,7 +112,7 @@ func BenchmarkIdleLink(b *testing.B) {
 				m.from.node.Withdraw(m.id)
 			}
 		}
-		perEnd = (inUse() - before) / (2 * links)
+		perEnd = (inUse() - before) / float64(2*links)
 		for _, d := range w.devices {
 			d.stop()
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/app/mailbox/mailboxtest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // BenchmarkKeyPress measures the time from a key to the finished frame, in turns in
@@ -19,8 +20,8 @@ func BenchmarkKeyPress(b *testing.B) {
 	drivers, samples := map[string]driver{}, map[string][]float64{}
 	for name, texts := range map[string][]string{
 		"short": slices.Repeat([]string{report}, 20),
-		"20000": slices.Repeat([]string{report}, 20000),
-		"1MiB":  {strings.Repeat(report+"\n\n", 1<<20/len(report))},
+		"20000": slices.Repeat([]string{report}, testsize.Bench(20000, 20)),
+		"1MiB":  {strings.Repeat(report+"\n\n", testsize.Bench(1<<20/len(report), 20))},
 	} {
 		identity := "a" + strings.ToLower(name)
 		var messages []mailboxtest.Text

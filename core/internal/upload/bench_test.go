@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/internal/upload"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -59,7 +60,7 @@ func forward(ln net.Listener, address string, roundTrip time.Duration) {
 
 // BenchmarkTransfer uploads and downloads 256 MiB.
 func BenchmarkTransfer(b *testing.B) {
-	data := random(256 << 20)
+	data := random(testsize.Bench(256<<20, 1<<20))
 	for _, roundTrip := range []time.Duration{0, 40 * time.Millisecond} {
 		b.Run(roundTrip.String(), func(b *testing.B) {
 			var c relaysvc.Config

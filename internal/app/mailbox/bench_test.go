@@ -7,12 +7,13 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/app/mailbox/mailboxtest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // BenchmarkMailbox compares a small and a large store. Only full-scan should
 // depend on the size.
 func BenchmarkMailbox(b *testing.B) {
-	for _, n := range []int{100, 100_000} {
+	for _, n := range testsize.Bench([]int{100, 100_000}, []int{100}) {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			path, key := storePath(b), suite.NewSeed()
 			f := open(b, path, key)

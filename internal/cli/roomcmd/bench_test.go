@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/mailbox/mailboxtest"
 	"github.com/ace-toolkit/ace/internal/cli"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -94,7 +95,7 @@ func (r longRoom) cost(line string) time.Duration {
 // BenchmarkLongRoom compares the median CPU time of commands in a room of 100,000 posts with that
 // in a room of 1,000. Run it with -benchtime 40x.
 func BenchmarkLongRoom(b *testing.B) {
-	short, long := newLongRoom(b, 1000), newLongRoom(b, 100_000)
+	short, long := newLongRoom(b, 1000), newLongRoom(b, testsize.Bench(100_000, 1000))
 	for _, c := range []struct{ name, line string }{{"list", "ann room list"}, {"read", "ann room read team"}, {"send", "ann send team hello"}} {
 		b.Run(c.name, func(b *testing.B) {
 			short.b, long.b = b, b

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/internal/app/mailbox/mailboxtest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 var largeStore = flag.Int("messages", 100_000, "messages in the large store of BenchmarkLargeInbox")
@@ -27,12 +28,15 @@ var largeStore = flag.Int("messages", 100_000, "messages in the large store of B
 //   - hit: from entering a search until its only hit, the newest message, is shown
 func BenchmarkLargeInbox(b *testing.B) {
 	home := b.TempDir()
-	ace, env := filepath.Join(home, "ace"), environment(home, "TMPDIR="+home)
-	if out, err := exec.Command("go", "build", "-o", ace, "../../../cmd/ace").CombinedOutput(); err != nil {
-		b.Fatalf("go build: %v\n%s", err, out)
+	ace, env := os.Getenv("ACE_BENCH_PROGRAM"), environment(home, "TMPDIR="+home)
+	if ace == "" {
+		ace = filepath.Join(home, "ace")
+		if out, err := exec.Command("go", "build", "-o", ace, "../../../cmd/ace").CombinedOutput(); err != nil {
+			b.Fatalf("go build: %v\n%s", err, out)
+		}
 	}
 	startInPTY(b, env, ace, "relay", "serve", "--dev").see("ready")
-	sizes := map[string]int{"small": 100, "large": *largeStore}
+	sizes := map[string]int{"small": 100, "large": testsize.Bench(*largeStore, 100)}
 	for name, n := range sizes {
 		startInPTY(b, env, ace, "init", "--yes", "--no-input", "--relay", "dev", "--name", name).exits()
 		fill(b, home, name, n)

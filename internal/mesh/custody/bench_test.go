@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/testing/faultdisk"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // syncsPerAcceptance counts SQLite's syncs once the file exists.
@@ -37,7 +38,7 @@ func BenchmarkAccept(b *testing.B) {
 // BenchmarkRestore restores 512 and 5,120 records of 32 KB. Linear growth gives
 // a ratio of 10.
 func BenchmarkRestore(b *testing.B) {
-	sizes := [2]int{512, 5120}
+	sizes := testsize.Bench([2]int{512, 5120}, [2]int{1, 10})
 	var stores [2]Options
 	for i, records := range sizes {
 		stores[i] = newOptions(b)

@@ -61,3 +61,12 @@ func Long(t testing.TB) {
 		t.Skip("skipped a long test: set ACE_TEST_FULL=1 or select it with -run")
 	}
 }
+
+// Bench returns the size of a benchmark. With -short it returns smallest, which only
+// shows that the benchmark still runs.
+func Bench[T any](usual, smallest T) T {
+	if testing.Short() {
+		return smallest
+	}
+	return usual
+}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"unicode"
 
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
 )
@@ -83,7 +84,7 @@ func TestOutputIsProportionalToInput(t *testing.T) {
 }
 
 func BenchmarkCostlyText(b *testing.B) {
-	for name, text := range costly(256 << 10) {
+	for name, text := range costly(testsize.Bench(256<<10, 4<<10)) {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				Render(text).Doc.Layout(80)

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/ace-toolkit/ace/internal/testing/pgtest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc/internal/pgdb"
 	"github.com/ace-toolkit/ace/relaysvc/internal/store"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
@@ -41,7 +42,7 @@ func rate(b *testing.B, call func(client int, p relaydb.Packet) error) float64 {
 			p := packet(1, "")
 			p.Raw = make([]byte, packetSize)
 			rand.Read(p.Raw)
-			for time.Since(start) < *phase {
+			for time.Since(start) < testsize.Bench(*phase, 20*time.Millisecond) {
 				binary.BigEndian.PutUint64(p.Raw, uint64(calls.Add(1)))
 				digest := sha256.Sum256(p.Raw)
 				p.Digest = digest[:]
@@ -61,7 +62,7 @@ func median(all []float64) float64 { slices.Sort(all); return all[len(all)/2] }
 // BenchmarkPostgresEnqueue compares two instances with plain one-row inserts. The
 // targets are 0.5 for many recipients and 0.4 for one.
 func BenchmarkPostgresEnqueue(b *testing.B) {
-	const recipients = 1000
+	recipients := testsize.Bench(1000, 2)
 	url := pgtest.Start(b).URL()
 	dbs := []*pgdb.DB{openPostgres(b, url), openPostgres(b, url)}
 	var ids []string
@@ -90,7 +91,7 @@ func BenchmarkPostgresEnqueue(b *testing.B) {
 			_, err := conns[client].Exec(ctx, "INSERT INTO plain (packet) VALUES ($1)", p.Raw)
 			return err
 		})
-		plain, many, one = append(plain, base), append(many, send(recipients)/base), append(one, send(1)/base)
+		plain, many, one = append(plain, base), append(many, send(int64(recipients))/base), append(one, send(1)/base)
 	}
 	b.ReportMetric(median(plain), "inserts/s")
 	b.ReportMetric(median(many), "many/inserts")
@@ -112,7 +113,7 @@ func BenchmarkPostgresInboxPage(b *testing.B) {
 	// A hundredth of the other entries is behind the page in the same queue.
 	pgtest.Exec(b, full, fmt.Sprintf(`
 INSERT INTO entries SELECT 1 + n %% 100, 1, 100 + n, %d, 8, false, NULL, '', sha256(int8send(n)), int8send(n) FROM generate_series(1::bigint, %d) n;
-ANALYZE entries`, epoch+1000, *queued))
+ANALYZE entries`, epoch+1000, testsize.Bench(*queued, 100)))
 	read := func(db store.Store) float64 {
 		return rate(b, func(int, relaydb.Packet) error {
 			_, err := db.Entries(ctx, relaydb.Span{ACEID: aceID(1), Incarnation: 1, Entries: 100, Bytes: 1 << 22, Now: epoch}, func(relaydb.Entry) bool { return true })
