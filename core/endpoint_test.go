@@ -20,9 +20,9 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/relayclient"
-	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/emptystore"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
@@ -31,6 +31,7 @@ import (
 func TestMain(m *testing.M) {
 	testnet.DisableDNS()
 	testsize.Tune()
+	emptystore.Use()
 	testsize.MinParallel(4)
 	goleak.VerifyTestMain(m)
 }
@@ -137,7 +138,7 @@ func newAgent(t *testing.T, r *relay, card descriptor.CardRecord) *agent {
 		t.Fatal(err)
 	}
 	a := &agent{t: t, root: root, next: next, config: core.Config{
-		Identity: kel.NewIdentity(state, key), StorePath: emptyStore(t), VaultKey: suite.NewSeed(),
+		Identity: kel.NewIdentity(state, key), StorePath: filepath.Join(t.TempDir(), "ace", "store.db"), VaultKey: suite.NewSeed(),
 		Relay: r.url, Profiles: []*profile.Manifest{profile.OfficialByID(profile.TextID)}, Card: card, Loopback: true, Clock: r.clock, ReceiveBy: "test",
 		Transport: r.transport,
 	}}
@@ -496,12 +497,3 @@ func TestPublishAfterAClockAhead(t *testing.T) {
 		t.Errorf("published %+v", p)
 	}
 }
-
-// emptyStore returns the path of a new store. Copying one is faster than creating its tables.
-var emptyStore = testsize.SharedFile("ace/store.db", func(path string) error {
-	s, err := store.Open(context.Background(), path, suite.NewSeed())
-	if err != nil {
-		return err
-	}
-	return s.Close()
-})

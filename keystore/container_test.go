@@ -18,7 +18,7 @@ var containerPass = []byte("correct horse")
 func container(t *testing.T, content []byte) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	head := containerHead{kind: kindBackup, aceID: wire.ACEID(strings.Repeat("ab", 32)), createdAt: 5, cost: cost{n: minScryptN, r: 8, p: 1}}
+	head := containerHead{kind: kindBackup, aceID: wire.ACEID(strings.Repeat("ab", 32)), createdAt: 5, cost: cost{n: minScryptN, r: 1, p: 1}}
 	w, err := newContainer(&b, head, containerPass)
 	if err != nil {
 		t.Fatal(err)

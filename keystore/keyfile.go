@@ -40,7 +40,10 @@ const (
 type cost struct{ n, r, p int }
 
 // newCost is the cost of new files.
-func newCost() cost { return cost{n: failpoint.Cost(scryptN), r: scryptR, p: scryptP} }
+func newCost() cost {
+	n, r := failpoint.Cost(scryptN, scryptR)
+	return cost{n: n, r: r, p: scryptP}
+}
 
 // derive turns a passphrase into the 32-byte key of a file.
 func (c cost) derive(passphrase, salt []byte) ([]byte, error) {

@@ -2,6 +2,7 @@ package delivery_test
 
 import (
 	"context"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"testing"
@@ -16,7 +17,6 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const (
@@ -84,7 +84,7 @@ func (w *world) newIdentity(t testing.TB) *endpoint {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := &endpoint{t: t, world: w, root: root, path: emptyStore(t), vault: suite.NewSeed(), set: profile.NewSet()}
+	e := &endpoint{t: t, world: w, root: root, path: filepath.Join(t.TempDir(), "ace", "store.db"), vault: suite.NewSeed(), set: profile.NewSet()}
 	for _, m := range profile.Official() {
 		if m.ID == profile.TextID {
 			if err := e.set.Install(m); err != nil {
@@ -460,12 +460,3 @@ func (n *endpointNet) Ack(_ context.Context, through string, _ int64) error {
 	n.queues[n.self] = kept
 	return nil
 }
-
-// emptyStore returns the path of a new store. Copying one is faster than creating its tables.
-var emptyStore = testsize.SharedFile("ace/store.db", func(path string) error {
-	s, err := store.Open(context.Background(), path, suite.NewSeed())
-	if err != nil {
-		return err
-	}
-	return s.Close()
-})

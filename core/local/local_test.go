@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/local"
 	"github.com/ace-toolkit/ace/internal/base/failpoint"
 	"github.com/ace-toolkit/ace/internal/cli"
+	"github.com/ace-toolkit/ace/internal/testing/emptystore"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
@@ -22,6 +23,7 @@ import (
 // The tests are not parallel, because Open reads the environment of the process.
 func TestMain(m *testing.M) {
 	testsize.Tune()
+	emptystore.Use()
 	failpoint.CheapKeys()
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "ACE_") || strings.HasPrefix(name, "XDG_") {

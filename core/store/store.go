@@ -116,6 +116,7 @@ func prepareFile(path string) error {
 			return err
 		}
 	}
+	failpoint.NewStore(path)
 	// Only SQLite may open an existing file: closing any descriptor of a file
 	// drops all of this process's locks on it.
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)

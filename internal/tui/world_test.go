@@ -25,6 +25,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/base/failpoint"
+	"github.com/ace-toolkit/ace/internal/testing/emptystore"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/keystore"
@@ -33,6 +34,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testsize.Tune()
+	emptystore.Use()
 	failpoint.CheapKeys()
 	testnet.DisableDNS()
 	goleak.VerifyTestMain(m)

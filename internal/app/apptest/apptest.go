@@ -20,6 +20,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/testing/emptystore"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
@@ -28,6 +29,7 @@ import (
 // Main is the TestMain of a package that uses this one.
 func Main(m *testing.M) {
 	testsize.Tune()
+	emptystore.Use()
 	testnet.DisableDNS()
 	os.Exit(m.Run())
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/internal/app/rekey"
 	"github.com/ace-toolkit/ace/internal/base/failpoint"
+	"github.com/ace-toolkit/ace/internal/testing/emptystore"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/keystore"
@@ -27,6 +28,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testsize.Tune()
+	emptystore.Use()
 	testnet.DisableDNS()
 	failpoint.CheapKeys()
 	os.Exit(m.Run())

@@ -1,9 +1,12 @@
 package failpoint
 
-// leastCost is the lowest N of scrypt that a key file may name.
-const leastCost = 1 << 14
+// The lowest parameters of scrypt that a key file may name.
+const leastN, leastR = 1 << 14, 1
 
-var cheap bool
+var (
+	cheap     bool
+	copyStore func(path string)
+)
 
 // CheapKeys makes this process write key files with the lowest accepted scrypt
 // cost, until end is called. Call it before starting concurrent work. It is only
@@ -13,10 +16,20 @@ func CheapKeys() (end func()) {
 	return func() { cheap = false }
 }
 
-// Cost returns the N of scrypt for new key files.
-func Cost(n int) int {
+// Cost returns the N and r of scrypt for new key files.
+func Cost(n, r int) (int, int) {
 	if cheap {
-		return leastCost
+		return leastN, leastR
 	}
-	return n
+	return n, r
+}
+
+// CopyStores makes [NewStore] call place. Like [CheapKeys], it is only for tests.
+func CopyStores(place func(path string)) { copyStore = place }
+
+// NewStore is called before an endpoint creates its store at path, if there is none.
+func NewStore(path string) {
+	if copyStore != nil {
+		copyStore(path)
+	}
 }

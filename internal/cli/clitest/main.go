@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/base/failpoint"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/testing/emptystore"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
@@ -57,6 +58,7 @@ type leakChecked struct{ *testing.M }
 
 func (m leakChecked) Run() int {
 	testsize.Tune()
+	emptystore.Use()
 	status := m.M.Run()
 	if err := goleak.Find(); err != nil && status == 0 {
 		fmt.Fprintln(os.Stderr, err)

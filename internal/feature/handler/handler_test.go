@@ -22,10 +22,13 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/emptystore"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestMain(m *testing.M) {
+	testsize.Tune()
+	emptystore.Use()
 	testsize.MinParallel(4)
 	goleak.VerifyTestMain(m)
 }

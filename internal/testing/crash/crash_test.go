@@ -43,6 +43,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ace-toolkit/ace/internal/base/failpoint"
+	"github.com/ace-toolkit/ace/internal/testing/emptystore"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -56,6 +57,7 @@ func killCount() int { return cmp.Or(*kills, testsize.Rounds(4, 12, 60)) }
 
 func TestMain(m *testing.M) {
 	testsize.Tune()
+	emptystore.Use()
 	testsize.MinParallel(4)
 	failpoint.CheapKeys() // for the commands that run in this process
 	flag.Parse()
