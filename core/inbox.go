@@ -30,6 +30,8 @@ type Message struct {
 	// post, or "". The InReplyTo of a post can also be another member's post.
 	RoomID, Room string
 	PostID       string // the ID that all members have for the post, or ""
+	// Writer is the own token, agent or handler that wrote a message for an own agent.
+	Writer store.Writer
 }
 
 // InboxFilter selects received messages. A zero field matches every message.

@@ -26,7 +26,7 @@ func linkedMessageOf(tx *store.Tx, s store.Message, name string) (Message, error
 	m, malformed := messageOf(s, name)
 	place, err := tx.PlaceOf(s.Peer, s.MessageID, s.ThreadID, store.FromPeer)
 	m.InReplyTo, m.RoomID, m.Room = place.InReplyTo, place.RoomID, place.Room
-	m.FromAgent, m.PostID = place.FromAgent, place.PostID
+	m.FromAgent, m.Writer, m.PostID = place.FromAgent, place.Writer, place.PostID
 	if err == nil && place.RoomID != "" {
 		m.PeerName, err = tx.NameIn(place.RoomID, s.Peer)
 	}

@@ -47,12 +47,11 @@ func wantRows(t *testing.T, db *sql.DB, query string, want ...string) {
 func TestMigrationCopiesAgentCursors(t *testing.T) {
 	t.Parallel()
 	db := upgraded(t, 32, `
-		INSERT INTO agent_mail (message_id, peer, announced) VALUES
-			('a', 'p', 'web/hook'), ('a', 'q', 'api/channel'), ('b', 'p', 'instance'), ('c', 'p', '');
+		INSERT INTO agent_mail (message_id, peer, holder, announced) VALUES
+			('a', 'p', 'web', 'web/hook'), ('a', 'q', 'api', 'api/channel'), ('b', 'p', 'db', 'instance'), ('c', 'p', '', '');
 		INSERT INTO message (message_id, peer, type, thread_id, sealed, sent_at, received_at)
 			SELECT message_id, peer, 't', '', x'00', 1, 2 FROM agent_mail`)
-	wantRows(t, db, "SELECT concat_ws(' ', message_id, peer, cursor) FROM agent_announced ORDER BY 1", "a p web/hook", "a q api/channel")
-	wantRows(t, db, "SELECT announced FROM agent_mail WHERE message_id = 'b'", "instance")
+	wantRows(t, db, "SELECT concat_ws(' ', message_id, peer, cursor) FROM agent_announced ORDER BY 1", "a p web/hook", "a q api/channel", "b p db@instance")
 }
 
 func TestMigrationDerivesPostDecisions(t *testing.T) {

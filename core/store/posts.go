@@ -25,16 +25,21 @@ type Place struct {
 	// ToAgent is set only for a message between own agents. FromAgent is "" if the owner or
 	// an agent without a name wrote it.
 	FromAgent, ToAgent string
+	Writer             Writer
 }
 
 // PlaceOf returns the room of a stored message, and the message that it answers. A post can
 // answer any post of its room. For another message see [Tx.InReplyTo].
 func (tx *Tx) PlaceOf(peer, messageID, threadID string, author Side) (p Place, err error) {
+	if author == FromSelf {
+		if p.Writer, err = tx.WriterOfOutgoing(messageID); err != nil {
+			return p, err
+		}
+	}
 	post, claimsPost := threadid.ParsePost(threadID)
 	if !claimsPost {
 		if author == FromPeer && threadID != "" { // every message between own agents has a thread
-			if _, err := tx.get("SELECT iif(author = '-', '', author), agent FROM agent_mail WHERE message_id = ? AND peer = ? AND author <> ''",
-				[]any{messageID, peer}, &p.FromAgent, &p.ToAgent); err != nil {
+			if err := tx.readOwnParties(&p, peer, messageID); err != nil {
 				return p, err
 			}
 		}

@@ -25,7 +25,22 @@ func (a *App) ProjectFolder() string {
 
 // AgentsOf returns the agents of an identity that is not open. It needs no keys.
 func (a *App) AgentsOf(id *Identity) *agents.Registry {
-	return agents.NewRegistry(id.StorePath(), func(f func(agents.Store) error) error { return f(store.Keyless(id.StorePath())) })
+	return a.newRegistry(id, func(f func(agents.Store) error) error { return f(store.Keyless(id.StorePath())) })
+}
+
+func (a *App) newRegistry(id *Identity, use func(func(agents.Store) error) error) *agents.Registry {
+	r := agents.NewRegistry(id.StorePath(), use)
+	r.Now = a.Now
+	r.Tokens = func() (valid []agents.Token) {
+		tokens, _ := id.Tokens().List() // mail then waits for its agent
+		for _, t := range tokens {
+			if !t.Expired(a.Now()) {
+				valid = append(valid, agents.Token{Name: t.Name, Agent: t.Agent, Only: t.Only})
+			}
+		}
+		return valid
+	}
+	return r
 }
 
 // AgentIn returns the agent as which this process acts, or nil if it has no name.
@@ -38,7 +53,7 @@ func (a *App) AgentIn(r *agents.Registry) *agents.Agent {
 
 // Agents returns the named agents of the identity.
 func (s *Session) Agents() *agents.Registry {
-	return agents.NewRegistry(s.Identity().StorePath(), func(f func(agents.Store) error) error {
+	return s.app.newRegistry(s.Identity(), func(f func(agents.Store) error) error {
 		return s.Use(func(e *core.Endpoint) error { return f(e.Store()) })
 	})
 }

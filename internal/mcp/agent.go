@@ -164,7 +164,7 @@ func (s *eventStream) reportMail(ctx context.Context) error {
 			err = s.report(ctx, "", store.News{Kind: store.NewsReceived, At: list[i].ReceivedAt, Peer: list[i].Peer, MessageID: list[i].MessageID})
 		}
 		if err == nil {
-			err = agent.SetAnnounced(ctx, "", list)
+			err = agent.SetAnnounced(ctx, agents.Audience{}, list)
 		}
 		if err != nil || len(list) < streamBatch {
 			return err
@@ -186,12 +186,12 @@ func (s *eventStream) followMail(ctx context.Context) (err error) {
 	}
 }
 
-// addAgents adds to the entry of a message between own agents which of them wrote it.
-func (c *call) addAgents(ctx context.Context, entry object, m mailbox.Message) {
-	if m.Peer.ID != c.endpoint.ACEID() || c.caller.Only != "" { // a confined token learns of no agent
-		return
+// addWriter adds to the entry of a message which of the identity's own programs wrote it.
+func (c *call) addWriter(entry object, m mailbox.Message) {
+	if by := view.NewWrittenBy(m.Writer); by != nil {
+		entry["writtenBy"] = by
 	}
-	mail := agents.Mail{Peer: m.Peer.ID, MessageID: m.MessageID}
-	labels, _ := c.session.Agents().Labels(ctx, mail) // the message is of use without it
-	entry["fromAgent"] = view.OrNull(labels[mail].Author)
+	if m.Peer.ID == c.endpoint.ACEID() && c.caller.Only == "" {
+		entry["fromAgent"] = view.OrNull(m.FromAgent)
+	}
 }

@@ -159,6 +159,7 @@ func resultSchemas() object {
 	const (
 		common   = "untrusted:strings unread?:integer? relayState?:string timedOut?:boolean "
 		names    = "name:string? handle:string? displayName?:string? "
+		warnings = "agentWarning?:string keyWarning?:string writtenBy?:object"
 		outgoing = names + "messageId:string to:string type:string threadId:string? inReplyTo:string? status:string state:string attempts:integer " +
 			"queuedAt:integer nextAttemptAt:integer? reason:string? lastError:string? remoteCode:string? secret?:string " +
 			"room?:string roomId?:string postId?:string members?:object mentions?:object visibleTo?:string "
@@ -180,11 +181,11 @@ func resultSchemas() object {
 		"Event":   event,
 		"Identity": record(common+"aceId:string agent?:string? handle:string? relay:string contact:string pendingMessages:integer awaitingApproval:integer contactRequests:integer keyExpiresAt:integer? only?:object",
 			object{"agents": arrayOf(record("name:string running:boolean", nil))}),
-		"Outgoing": record(common+outgoing+"acked?:boolean agentWarning?:string", nil),
+		"Outgoing": record(common+outgoing+"acked?:boolean "+warnings, nil),
 		"Message": record(names+"messageId:string direction:string type:string threadId:string? inReplyTo:string? body:object? "+
 			"room?:string roomId?:string postId?:string writtenAt?:integer members?:object "+
-			"from?:string fromAgent?:string? sentAt?:integer receivedAt?:integer read?:boolean to?:string queuedAt?:integer state?:string", nil),
-		"Question": record(common+outgoing+"next?:string agentWarning?:string", object{"answer": orNull(reference("Message"))}),
+			"from?:string fromAgent?:string? writtenBy?:object sentAt?:integer receivedAt?:integer read?:boolean to?:string queuedAt?:integer state?:string", nil),
+		"Question": record(common+outgoing+"next?:string "+warnings, object{"answer": orNull(reference("Message"))}),
 		"Inbox":    record(common+"cursor?:string? acked?:integer", object{"messages": arrayOf(reference("Message"))}),
 		"Outbox":   record(common+"cursor?:string? relayed?:integer", object{"messages": arrayOf(record(outgoing+"body:object?", nil))}),
 	}

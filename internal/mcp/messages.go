@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/view"
+	"github.com/ace-toolkit/ace/internal/feature/agents"
 )
 
 // errPageFull stops a scan of the mailbox.
@@ -40,7 +41,10 @@ func (c *call) describeMessage(ctx context.Context, m mailbox.Message) (entry ob
 	} else {
 		entry["direction"], entry["from"], entry["sentAt"], entry["receivedAt"], entry["read"] = "in", m.Peer.ID, m.SentAt, m.At, m.Handled
 	}
-	c.addAgents(ctx, entry, m)
+	c.addWriter(entry, m)
+	if !m.Outgoing && !m.Handled && c.args.boolean("bodies", true) {
+		_ = c.session.Agent(ctx).SetRead(ctx, agents.Mail{Peer: m.Peer.ID, MessageID: m.MessageID}) // at worst, the owner is told that it is unread
+	}
 	if m.Damaged {
 		entry["damaged"] = true
 	}

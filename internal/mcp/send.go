@@ -20,6 +20,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/token"
 	"github.com/ace-toolkit/ace/internal/app/view"
+	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 	"github.com/ace-toolkit/ace/internal/proto/access"
 )
@@ -114,6 +115,7 @@ func (c *call) enqueue(ctx context.Context, request send.Request) (core.Outgoing
 	if err != nil {
 		return out, c.sendError(ctx, err)
 	}
+	c.queued = withoutBody(out)
 	return out, nil
 }
 
@@ -174,6 +176,8 @@ func (c *call) sendError(ctx context.Context, err error) error {
 		}
 	case errors.Is(err, fault.UnknownPeer) && c.peer == c.endpoint.ACEID():
 		return apperr.Hintf(err, "nothing was delivered; address one of the agents that ace_identity lists as +NAME")
+	case errors.As(err, new(agents.ConfinedError)):
+		return err // its hint is the way that works
 	case errors.Is(err, fault.InvalidBody):
 		return apperr.WithHint(err, "call ace_identity with this type to get the schema of its body")
 	case errors.Is(err, delivery.ErrPeerLacksFiles):

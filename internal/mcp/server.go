@@ -25,6 +25,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/serve"
 	"github.com/ace-toolkit/ace/internal/app/token"
+	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 )
 
@@ -212,6 +213,8 @@ type call struct {
 	peer, messageID string // what the action worked on, for the audit log
 	recipient       string // peer, with the name of an agent if the caller gave one
 
+	queued core.Outgoing // the message that the action has queued, if any
+
 	names      map[string]string // the display names found so far, by peer
 	cardsUntil time.Time         // when to stop looking up cards; zero before the first
 }
@@ -247,7 +250,7 @@ func (s *Server) run(ctx context.Context, t tool, raw []byte, authorize authorit
 		return r, err
 	}
 	defer done(false)
-	ctx = room.WithToken(consumer.context(ctx), caller.Name)
+	ctx = room.WithToken(agents.WithToken(consumer.context(ctx), caller.Name), caller.Name)
 	c.lifetime = ctx
 	c.args, c.caller, c.endpoint = args, caller, s.session.Endpoint()
 	limited, cancel := s.app.Deadline(ctx)
@@ -261,7 +264,9 @@ func (s *Server) run(ctx context.Context, t tool, raw []byte, authorize authorit
 		return r, err
 	}
 	if err == nil {
-		c.addStoppedAgent(ctx, r)
+		if c.queued.MessageID != "" {
+			c.addSendWarnings(ctx, r, c.queued)
+		}
 		c.addChainWarning(ctx, r)
 		c.addUnread(ctx, r)
 		if slices.Contains(caller.Scopes, token.Read) && caller.Only == "" { // all conversations share one cursor of failures

@@ -186,7 +186,7 @@ func messageDoc(msg mailbox.Message, now time.Time) *draw.Doc {
 
 func author(msg mailbox.Message) (string, theme.Role) {
 	if msg.Outgoing {
-		return "you", theme.Title
+		return msg.AuthorName(), theme.Title
 	}
 	return msg.AuthorName(), theme.Peer
 }

@@ -10,7 +10,7 @@ func (m Message) Received() core.Message {
 	return core.Message{
 		MessageID: m.MessageID, From: m.Peer.ID, PeerName: m.Peer.Petname, Type: m.Type, ThreadID: m.ThreadID, InReplyTo: m.InReplyTo,
 		Body: m.Body, SentAt: m.SentAt, ReceivedAt: m.At, Handled: m.Handled, Damaged: m.Damaged,
-		FromAgent: m.FromAgent, RoomID: m.Room.ID, Room: m.Room.Name, PostID: m.PostID,
+		FromAgent: m.FromAgent, Writer: m.Writer, RoomID: m.Room.ID, Room: m.Room.Name, PostID: m.PostID,
 	}
 }
 
@@ -22,12 +22,14 @@ func (m Message) RecipientName() string {
 	return m.With().Name()
 }
 
-// AuthorName returns the name of the sender of a message that is not outgoing.
+// AuthorName returns the name of whoever wrote a message.
 func (m Message) AuthorName() string {
 	switch {
 	case m.FromAgent != "":
 		return "+" + m.FromAgent
-	case m.Peer.Own:
+	case m.Writer.Program:
+		return m.Writer.String()
+	case m.Peer.Own || m.Outgoing:
 		return "you"
 	}
 	return m.Peer.Name()

@@ -3,6 +3,7 @@ package mailbox
 import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/file"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
@@ -68,6 +69,8 @@ type Message struct {
 	Folder    Folder
 	TrashedAt int64 // 0 outside Trash
 	Unread    bool  // received and not yet seen
+	// Writer is the own token, agent or handler that wrote the message, in either direction.
+	Writer store.Writer
 
 	// Received messages only.
 	FromAgent    string // the own agent that wrote it, or ""

@@ -17,6 +17,13 @@ func (c *Cursor) For(a *agents.Agent) *Cursor {
 	return c
 }
 
+// InSession makes the cursor of a named agent that of one session of a remote client, and returns
+// it. See [agents.Audience].
+func (c *Cursor) InSession(session string, running func(session string) bool) *Cursor {
+	c.audience = agents.Audience{Session: session, Running: running}
+	return c
+}
+
 // route applies the rule of package agents to a notice. An agent's messages do not come from
 // the cursor's position, because a message can pass to it long after it has arrived.
 func (n *Notice) route(ctx context.Context) (err error) {
@@ -40,7 +47,7 @@ func (n *Notice) route(ctx context.Context) (err error) {
 	if err != nil || !c.open {
 		return err
 	}
-	n.mail, err = c.agent.Waking(ctx, c.mailCursor)
+	n.mail, err = c.agent.Waking(ctx, c.audience)
 	for _, m := range n.mail {
 		n.News, n.moves = append(n.News, store.News{Kind: store.NewsReceived, At: m.ReceivedAt, Peer: m.Peer, MessageID: m.MessageID}), true
 	}
@@ -69,6 +76,6 @@ func (w *Watcher) Join(ctx context.Context) (leave func(), err error) {
 	if w.agent == nil || w.agent.IsRunning() {
 		return func() {}, nil
 	}
-	w.mailCursor = w.name
+	w.audience.Cursor = w.name
 	return w.agent.Join(ctx, agents.Alone, w.app.Options.Command, w.now())
 }

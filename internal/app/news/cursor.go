@@ -55,8 +55,8 @@ type Cursor struct {
 	now  func() int64
 	use  func(func(database) error) error
 
-	agent      *agents.Agent // see For
-	mailCursor string        // see Watcher.Join
+	agent    *agents.Agent   // see For
+	audience agents.Audience // see Watcher.Join and InSession
 
 	// The position of a cursor that is not stored.
 	after   int64
@@ -161,7 +161,7 @@ func (n *Notice) Record(ctx context.Context) error {
 		return nil
 	}
 	if len(n.mail) > 0 {
-		if err := c.agent.SetAnnounced(context.WithoutCancel(ctx), c.mailCursor, n.mail); err != nil {
+		if err := c.agent.SetAnnounced(context.WithoutCancel(ctx), c.audience, n.mail); err != nil {
 			return err
 		}
 	}

@@ -91,10 +91,15 @@ func TellOwner(p *app.App, id *app.Identity, before *config.Config, line string)
 
 func (a *announcer) run(ctx context.Context, s *app.Session) {
 	var changes <-chan struct{} // nil while there is no way to announce
+	var checked int64           // when the agents' mail was last checked
 	for backoff.Sleep(ctx, announceInterval) == nil {
 		reloaded := s.NextReload()
 		if _, hasDesktop := a.desktop(); changes == nil && (hasDesktop || a.config().Notify.URL != "") {
 			changes = s.Changes(ctx)
+		}
+		if now := s.Now(); changes != nil && (now < checked || now-checked >= announceRetrySeconds) {
+			checked = now
+			_ = s.Agents().ReportStuck(ctx) // the next check repeats it
 		}
 		a.round()
 		select {

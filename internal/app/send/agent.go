@@ -59,6 +59,8 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 	}
 	from := s.Agent(ctx)
 	m := feature.Message{ID: from.OwnMessageID(r.RequestID), Peer: r.To, Type: r.Type, ThreadID: r.ThreadID, Body: r.Body}
+	sender, _ := s.Sender() // the session does not open with an invalid one
+	m.Sender = string(sender)
 	var held bool
 	err := s.Endpoint().FeatureHost().Update(ctx, func(tx *feature.Tx) (err error) {
 		if _, held, err = tx.Store.Outbox(m.ID); err != nil || held {
@@ -73,6 +75,9 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 	if errors.Is(err, fault.UnknownPeer) {
 		err = apperr.Hintf(err, "address an agent as +NAME; ace agent list shows the names")
 	}
+	if confined, ok := errors.AsType[agents.ConfinedError](err); ok {
+		err = apperr.Hintf(err, "nothing was delivered; %s", s.howToReach(ctx, confined.Agent))
+	}
 	if err != nil {
 		return core.Outgoing{}, err
 	}
@@ -85,9 +90,6 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 	if err == nil && (out.Type != r.Type || !out.Body.Equal(r.Body) && !review.Original.Equal(r.Body)) {
 		return core.Outgoing{}, fault.Wrap(fault.InvalidArgument,
 			fmt.Errorf("the request ID %.80q was already used for message %s, which has %w", r.RequestID, m.ID, delivery.ErrOtherContent))
-	}
-	if name := s.Agents().StoppedRecipient(ctx, agents.Mail{Peer: m.Peer, MessageID: m.ID}); name != "" {
-		s.app.Warn("the agent +%s is not running; the message waits until it next runs", name)
 	}
 	out.RequestID = r.RequestID
 	return out, err

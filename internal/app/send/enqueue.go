@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/view"
+	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 )
 
@@ -26,8 +27,8 @@ const maxQueuedAtOnce = 128
 func (g *group) enqueue(ctx context.Context, peer string, items []*groupItem) {
 	if !slices.ContainsFunc(items, func(item *groupItem) bool { return item.request.Connect }) { // Connect may wait for the peer
 		shared := true
-		// A commit records one agent as the sender of all its messages.
-		g.sender.enqueues.Do(fmt.Sprintf("%s %p", peer, g.sender.Agent(ctx)), items, func(calls [][]*groupItem) []struct{} {
+		// A commit records one agent and one token as the sender of all its messages.
+		g.sender.enqueues.Do(fmt.Sprintf("%s %p %s", peer, g.sender.Agent(ctx), agents.TokenOf(ctx)), items, func(calls [][]*groupItem) []struct{} {
 			shared = false
 			g.prepareAndCommit(ctx, slices.Concat(calls...))
 			return make([]struct{}, len(calls))
@@ -60,6 +61,11 @@ func (g *group) prepareAndCommit(ctx context.Context, items []*groupItem) {
 	for _, item := range items {
 		if item.Err != nil {
 			item.Err = s.ExplainPolicy(ctx, threadError(item.Err, item.request))
+		} else if agents.TokenOf(ctx) == "" { // the caller of a server gets the warnings in its result
+			s.warnIf(s.AgentWarning(ctx, item.Outgoing))
+			if item.request.RequestID != "" {
+				s.warnIf(s.KeyWarning(ctx, item.Outgoing))
+			}
 		}
 	}
 }

@@ -29,7 +29,7 @@ type MessageResult struct {
 	Damaged   bool          `json:"damaged"`
 	Untrusted BodyUntrusted `json:"untrusted"`
 
-	fromAgent string // the own agent that wrote it, or ""
+	WrittenBy *WrittenBy `json:"written_by,omitempty"`
 }
 
 // RoomFields are the members that a result has only for a post in a room.
@@ -49,8 +49,8 @@ func (f RoomFields) In(author string) string {
 
 // Author shows who wrote the message, and in which room.
 func (r MessageResult) Author(p *Page) string {
-	if r.fromAgent != "" && p.TTY {
-		return "+" + r.fromAgent
+	if r.WrittenBy != nil && p.TTY {
+		return r.WrittenBy.name
 	}
 	return r.In(p.Peer(r.From, r.PeerName))
 }
@@ -64,7 +64,7 @@ func NewMessageResult(m core.Message) MessageResult {
 	return MessageResult{
 		MessageID: m.MessageID, From: m.From, PeerName: OrNull(m.PeerName), Type: m.Type, State: core.StateReceived,
 		SentAt: m.SentAt, ReceivedAt: m.ReceivedAt, Read: m.Handled, InReplyTo: OrNull(m.InReplyTo), RoomFields: RoomFields{m.Room, m.RoomID, m.PostID},
-		Damaged: m.Damaged, Untrusted: BodyUntrusted{OrNull(m.ThreadID), m.Body.Canonical()}, fromAgent: m.FromAgent,
+		Damaged: m.Damaged, Untrusted: BodyUntrusted{OrNull(m.ThreadID), m.Body.Canonical()}, WrittenBy: NewWrittenBy(m.Writer),
 	}
 }
 
@@ -93,10 +93,13 @@ func (r PrunedResult) Render(p *Page) { p.Line("removed %s", Count(int(r.Removed
 
 func (r MessageResult) Render(p *Page) {
 	p.Row("message", r.MessageID)
-	if r.fromAgent != "" {
-		p.Row("from", "+"+r.fromAgent)
+	if r.WrittenBy != nil && r.WrittenBy.Agent != nil {
+		p.Row("from", r.WrittenBy.name)
 	} else {
 		p.Row("from", p.PeerFull(r.From, r.PeerName))
+	}
+	if r.WrittenBy != nil {
+		p.Row("written by", r.WrittenBy.Note())
 	}
 	if r.Room != "" {
 		p.Row("room", termtext.Line(r.Room))

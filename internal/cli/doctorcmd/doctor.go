@@ -134,6 +134,7 @@ func examinations() []func(*checkup, context.Context) {
 		(*checkup).examinePassphrase,
 		(*checkup).examineDamage,
 		(*checkup).examineHandler,
+		(*checkup).examineAgents,
 		(*checkup).examineService,
 		(*checkup).examineMesh,
 		(*checkup).examineStatus,

@@ -60,5 +60,5 @@ func (l *listener) printNext(ctx context.Context, s *app.Session) (found bool, e
 	if err != nil {
 		return false, err
 	}
-	return len(list) > 0, l.agent.SetAnnounced(ctx, "", list)
+	return len(list) > 0, l.agent.SetAnnounced(ctx, agents.Audience{}, list)
 }

@@ -343,8 +343,7 @@ func TestOwnersPostReachesAConfinedAgent(t *testing.T) {
 		confirmNotice(agent.apiClient, id)
 	}
 
-	s.Must("--as", "bob", "send", "vault", "@bob+helper in-vault")
-	s.Must("--as", "bob", "send", "+helper", "in-direct")
+	s.Says(apperr.ExitOK, "+helper cannot read", "--as", "bob", "send", "vault", "@bob+helper in-vault")
 	if id, counts := nextNotice(agent.apiClient, 0); id != nil {
 		t.Errorf("another conversation causes the notice %v", counts)
 	}

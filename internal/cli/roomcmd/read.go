@@ -165,6 +165,7 @@ type post struct {
 	Damaged   bool               `json:"damaged"`
 	Shared    *sharedClaim       `json:"shared,omitempty"` // From is then the sharer
 	Untrusted view.BodyUntrusted `json:"untrusted"`
+	WrittenBy *view.WrittenBy    `json:"written_by,omitempty"`
 
 	answeredPostID string // the post_id of InReplyTo
 }
@@ -181,7 +182,7 @@ func newPost(m mailbox.Message, self string) post {
 	r := post{
 		MessageID: m.MessageID, Direction: "in", From: m.Peer.ID, PeerName: view.OrNull(m.Peer.Petname),
 		RoomFields: view.RoomFields{Room: m.Room.Name, RoomID: m.Room.ID, PostID: m.PostID}, InReplyTo: view.OrNull(m.InReplyTo),
-		Type: m.Type, State: m.State, At: m.At, WrittenAt: m.ShownAt(), Damaged: m.Damaged,
+		Type: m.Type, State: m.State, At: m.At, WrittenAt: m.ShownAt(), Damaged: m.Damaged, WrittenBy: view.NewWrittenBy(m.Writer),
 		Untrusted: view.BodyUntrusted{ThreadID: view.OrNull(m.ThreadID), Body: m.Body.Canonical()},
 	}
 	if m.Outgoing {
@@ -221,6 +222,9 @@ func (r post) render(p *view.Page) {
 	}
 	if len(r.Members) > 0 {
 		head = append(head, r.progress(p))
+	}
+	if r.WrittenBy != nil {
+		head = append(head, "written by "+r.WrittenBy.Note())
 	}
 	if r.Shared != nil {
 		head = r.sharedHead(p)

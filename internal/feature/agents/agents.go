@@ -6,6 +6,8 @@
 //
 //   - route.go decides whom a message is for when it is queued or received.
 //   - rule.go decides which running instance gets it. Every reader asks there.
+//   - state.go says whether an agent can get a message, and whether it has.
+//   - announce.go notifies an agent of a message once, and report.go tells the owner if it is stuck.
 //   - presence.go knows which instances run.
 //   - lease.go keeps the claims of an instance that has exited to wake its agent.
 //   - own.go delivers messages between the agents of this identity.
@@ -16,6 +18,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/suite"
@@ -36,6 +39,10 @@ type Agent struct {
 
 // Registry is the agents of one identity.
 type Registry struct {
+	// Now returns Unix seconds, and Tokens the identity's valid tokens. Set them before the first use.
+	Now    func() int64
+	Tokens func() []Token
+
 	dir string // has one locked file for each running instance
 	use func(func(Store) error) error
 }
@@ -43,7 +50,7 @@ type Registry struct {
 // NewRegistry returns the registry of the store at a path. use provides that store for the
 // time of one call.
 func NewRegistry(storePath string, use func(func(Store) error) error) *Registry {
-	return &Registry{dir: storePath + "-agents", use: use}
+	return &Registry{Now: func() int64 { return time.Now().Unix() }, Tokens: func() []Token { return nil }, dir: storePath + "-agents", use: use}
 }
 
 // Agent returns the caller with a valid name, or nil for "".

@@ -53,3 +53,43 @@ func FuzzFolderName(f *testing.F) {
 		}
 	})
 }
+
+func TestStateOfAMessage(t *testing.T) {
+	const now, late = 1000, 1000 - ReadTimeoutSeconds
+	v := view{name: "other", instance: "o", now: now, leases: []lease{{"loop", "l"}},
+		running: []Instance{
+			{Name: "other", id: "o"}, {Name: "web", id: "w"}, {Name: "new", id: "n", Since: now - 1},
+			{Name: "held", id: "h", Suspended: true}, {Name: "far", id: "f", Command: TokenCommand("t")},
+		},
+		tokens: func() []Token { return []Token{{"t", "far", "room/1"}, {"u", "idle", "room/1"}} },
+	}
+	for name, c := range map[string]struct {
+		route
+		at     int64
+		want   State
+		passes bool
+	}{
+		"free":                       {route{}, late, "", true},
+		"handled":                    {route{agent: "gone", handled: true}, late, Handled, false},
+		"no process":                 {route{agent: "gone"}, now, Stopped, false},
+		"the token's room":           {route{agent: "far", conversation: "room/1"}, now, Pending, false},
+		"another conversation":       {route{agent: "far", instance: "f"}, now, Confined, false},
+		"confined and stopped":       {route{agent: "idle"}, now, Confined, false},
+		"confined, but also local":   {route{agent: "far", isLocal: true}, now, Stopped, false},
+		"for a suspended agent":      {route{agent: "held"}, now, Suspended, false},
+		"claimed, then suspended":    {route{holder: "held", instance: "h"}, now, Suspended, true},
+		"read, then suspended":       {route{holder: "held", instance: "h", readBy: "h"}, late, Suspended, false},
+		"claimed in time":            {route{holder: "web", instance: "w", claimedAt: late + 1}, 0, Pending, false},
+		"claimed and unread":         {route{holder: "web", instance: "w", claimedAt: late}, 0, Overdue, true},
+		"addressed and unread":       {route{agent: "web"}, late, Overdue, false},
+		"the agent has just started": {route{agent: "new"}, late, Pending, false},
+		"read":                       {route{holder: "web", instance: "w", readBy: "w"}, late, Read, false},
+		"read by an ended instance":  {route{agent: "web", holder: "web", instance: "x", readBy: "x"}, late, Overdue, false},
+		"leased":                     {route{holder: "loop", instance: "l"}, late, Pending, false},
+	} {
+		c.ReceivedAt = c.at
+		if _, got := v.state(c.route); got != c.want || v.gets(c.route) != c.passes {
+			t.Errorf("%s: the state is %q, and another agent gets it: %v", name, got, v.gets(c.route))
+		}
+	}
+}

@@ -19,13 +19,26 @@ type Store interface {
 	Update(context.Context, func(*store.Tx) error) error
 }
 
-// db runs f in a transaction. A write transaction commits if f returns nil.
-func (r *Registry) db(ctx context.Context, write bool, f func(SQL) error) error {
+// transact runs f in a transaction. A write transaction commits if f returns nil.
+func (r *Registry) transact(ctx context.Context, write bool, f func(*store.Tx) error) error {
 	return r.use(func(s Store) error {
-		transact := s.View
 		if write {
-			transact = s.Update
+			return s.Update(ctx, f)
 		}
-		return transact(ctx, func(tx *store.Tx) error { return f(tx.ForFeature()) })
+		return s.View(ctx, f)
 	})
+}
+
+// db is transact for the feature's own queries.
+func (r *Registry) db(ctx context.Context, write bool, f func(SQL) error) error {
+	return r.transact(ctx, write, func(tx *store.Tx) error { return f(tx.ForFeature()) })
+}
+
+// read calls f in a read transaction, with the view of a caller that is no agent.
+func (r *Registry) read(ctx context.Context, f func(SQL, view) error) error {
+	v, err := r.view()
+	if err != nil {
+		return err
+	}
+	return r.db(ctx, false, func(tx SQL) error { return f(tx, v) })
 }

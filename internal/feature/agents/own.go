@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/feature"
@@ -25,7 +26,7 @@ func (a *Agent) OwnMessageID(requestID string) string {
 // budget. m.Peer is the identity's own ACE ID. If to is "", m is a reply and goes to the
 // other party of its thread. A message that needs approval waits in the outbox.
 //
-// Codes: unknown_peer, and those of [feature.Tx.Judge].
+// Codes: unknown_peer; not_permitted with a [ConfinedError]; and those of [feature.Tx.Judge].
 func (r *Registry) Deliver(tx *feature.Tx, from *Agent, to string, m feature.Message) (held bool, err error) {
 	v := view{name: unnamed}
 	if from != nil {
@@ -42,6 +43,9 @@ func (r *Registry) Deliver(tx *feature.Tx, from *Agent, to string, m feature.Mes
 	if err != nil {
 		return false, err
 	}
+	if err := r.refuseConfined(tx, to, m.Peer); err != nil {
+		return false, err
+	}
 	role, err := v.roleOf(tx, to, m)
 	if err == nil && role != chainStep {
 		err = excuseFromChain(tx, m.Peer)
@@ -55,11 +59,33 @@ func (r *Registry) Deliver(tx *feature.Tx, from *Agent, to string, m feature.Mes
 	} else if err != nil {
 		return false, err
 	}
-	err = r.store(tx, m, route{agent: to, instance: instance, author: v.name, authorInstance: v.instance})
+	by := store.Writer{Token: TokenOf(tx.Context()), Program: policy.Sender(m.Sender).IsAutomatic()}
+	if err = storeOwn(tx, m, route{agent: to, instance: instance, author: v.name, authorInstance: v.instance}, by); err == nil {
+		err = r.reportNew(tx, m)
+	}
 	if err == nil && role == chainAnswer { // the asker's next message is no reply to it
 		err = excuseFromChain(tx, m.Peer)
 	}
 	return false, err
+}
+
+// ConfinedError is the refusal of a message for an own agent whose tokens may not read it.
+type ConfinedError struct{ Agent string }
+
+func (e ConfinedError) Error() string {
+	return fmt.Sprintf("the agent +%s cannot read this message, because its token is confined to another conversation", e.Agent)
+}
+
+func (r *Registry) refuseConfined(tx SQL, agent, self string) error {
+	v, err := r.view()
+	if err != nil {
+		return err
+	}
+	s, err := v.stateIn(tx, agent, self)
+	if s == Confined {
+		return fault.Wrap(fault.NotPermitted, ConfinedError{agent})
+	}
+	return err
 }
 
 // deliverHeld puts a message into the inbox that [Registry.Deliver] had left in the outbox. The
@@ -74,20 +100,31 @@ func (r *Registry) deliverHeld(tx *feature.Tx, m feature.Message) error {
 	if _, err := tx.Exec("DELETE FROM mail WHERE source = -(SELECT seq FROM outbox WHERE message_id = ?)", m.ID); err != nil {
 		return err
 	}
-	return r.store(tx, m, to)
-}
-
-// store puts a local message into the inbox, with the recipient and the author that to has.
-func (r *Registry) store(tx *feature.Tx, m feature.Message, to route) error {
-	if err := r.announceIfStopped(tx, to.agent); err != nil {
+	by, err := tx.Store.WriterOfOutgoing(m.ID)
+	if err != nil {
 		return err
 	}
+	review, err := tx.Store.Review(m.Peer, m.ID)
+	if by.Program = by.Program || policy.Sender(review.Sender).IsAutomatic(); err == nil {
+		err = storeOwn(tx, m, to, by)
+	}
+	if err != nil {
+		return err
+	}
+	return r.reportNew(tx, m)
+}
+
+// storeOwn puts a local message into the inbox, with the recipient and the author that to has.
+func storeOwn(tx *feature.Tx, m feature.Message, to route, by store.Writer) error {
 	err := tx.Store.AddMessage(store.Message{MessageID: m.ID, Peer: m.Peer, Type: m.Type, ThreadID: m.ThreadID, Body: m.Body.Canonical(), SentAt: tx.Now, ReceivedAt: tx.Now})
 	if err != nil {
 		return err
 	}
 	_, err = tx.Exec("INSERT INTO agent_mail (message_id, peer, thread_id, agent, instance, author, author_instance) VALUES (?, ?, ?, ?, ?, ?, ?)",
 		m.ID, m.Peer, m.ThreadID, to.agent, to.instance, to.author, to.authorInstance)
+	if err == nil && by.Program {
+		_, err = tx.Exec("INSERT INTO agent_mail_writer VALUES (?, ?, ?)", m.ID, m.Peer, by.Token)
+	}
 	return err
 }
 

@@ -10,11 +10,12 @@ import (
 
 // Add makes a name known, so that mail for it waits until the agent runs.
 func (r *Registry) Add(ctx context.Context, name string) error {
-	return r.db(ctx, true, func(tx SQL) error { return addName(tx, name) })
+	return r.db(ctx, true, func(tx SQL) error { return addName(tx, name, false) })
 }
 
-func addName(tx SQL, name string) error {
-	_, err := tx.Exec("INSERT INTO agent VALUES (?) ON CONFLICT DO NOTHING", name)
+// addName makes a name known. isLocal says that the agent acts without a token.
+func addName(tx SQL, name string, isLocal bool) error {
+	_, err := tx.Exec("INSERT INTO agent VALUES (?1, ?2) ON CONFLICT DO UPDATE SET local = 1 WHERE ?2 AND NOT local", name, isLocal)
 	return err
 }
 
@@ -49,49 +50,71 @@ func (r *Registry) Forget(ctx context.Context, name string) error {
 type Status struct {
 	Name      string
 	Instances []Instance
-	Unhandled []Mail // what it has claimed, and what waits for it
+	Unhandled []MailState // what it has claimed, and what waits for it
+	Waiting   []Waiting   // the mail that waits too long, by state
+}
+
+// MailState is an unhandled message of an agent.
+type MailState struct {
+	Claimed
+	State State
+}
+
+// Waiting counts the messages of an agent that are stuck in one state.
+type Waiting struct {
+	State State
+	Count int
+	Since int64 // when the oldest arrived
+}
+
+// IsRunning reports whether the agent has an instance that is not suspended.
+func (s Status) IsRunning() bool {
+	return slices.ContainsFunc(s.Instances, func(i Instance) bool { return !i.Suspended })
+}
+
+// add records a message. A stopped agent gets as much time to start as a running one gets to read.
+func (s *Status) add(m MailState, now int64) {
+	if m.State != Confined {
+		s.Unhandled = append(s.Unhandled, m)
+	}
+	if !m.State.IsStuck() || m.State == Stopped && now-m.ReceivedAt < ReadTimeoutSeconds {
+		return
+	}
+	if i := slices.IndexFunc(s.Waiting, func(w Waiting) bool { return w.State == m.State }); i >= 0 {
+		s.Waiting[i].Count++
+	} else {
+		s.Waiting = append(s.Waiting, Waiting{m.State, 1, m.ReceivedAt})
+	}
 }
 
 // List returns the known agents by name.
 func (r *Registry) List(ctx context.Context) (list []Status, err error) {
-	v, err := r.view()
-	if err != nil {
-		return nil, err
-	}
-	err = r.db(ctx, false, func(tx SQL) error {
-		mail, name := map[string][]Mail{}, ""
-		routes, err := unhandled(tx, func(route) bool { return true })
-		if err != nil {
-			return err
-		}
-		for _, route := range routes {
-			name := v.agentOf(route)
-			mail[name] = append(mail[name], route.Mail)
-		}
-		return tx.Rows("SELECT name FROM agent /* scans: one row for each agent */ ORDER BY name", nil, func() error {
-			own := slices.DeleteFunc(slices.Clone(v.running), func(i Instance) bool { return i.Name != name })
-			list = append(list, Status{name, own, mail[name]})
+	err = r.read(ctx, func(tx SQL, v view) error {
+		index, name := map[string]int{}, ""
+		err := tx.Rows("SELECT name FROM agent /* scans: one row for each agent */ ORDER BY name", nil, func() error {
+			index[name] = len(list)
+			list = append(list, Status{Name: name, Instances: v.instances(func(i Instance) bool { return i.Name == name })})
 			return nil
 		}, &name)
+		if err != nil || len(list) == 0 {
+			return err
+		}
+		routes, err := unhandled(tx, func(route) bool { return true })
+		for _, route := range routes {
+			agent, s := v.state(route)
+			if i, known := index[agent]; known {
+				list[i].add(MailState{route.Claimed, s}, v.now)
+			}
+		}
+		return err
 	})
 	return list, err
-}
-
-// agentOf returns the agent that has a message, has handled it, or for which it waits.
-func (v view) agentOf(r route) string {
-	switch {
-	case r.agent == unnamed:
-		return ""
-	case r.agent == "" && (r.handled || v.runs(r.instance) || v.isLeased(r)):
-		return r.holder
-	}
-	return r.agent
 }
 
 // Label says which agents a message concerns. Each name may be "".
 type Label struct {
 	Agent   string // has the message, or the message waits for it
-	Waiting bool   // the message is unhandled, and Agent does not run
+	Waiting bool   // see [State.IsStuck]
 	Author  string // wrote a message between own agents
 }
 
@@ -108,8 +131,10 @@ func (r *Registry) Labels(ctx context.Context, messages ...Mail) (labels map[Mai
 			if err != nil {
 				return err
 			}
-			l := Label{Agent: v.agentOf(route)}
-			l.Waiting = l.Agent != "" && !route.handled && !slices.ContainsFunc(v.running, func(i Instance) bool { return i.Name == l.Agent })
+			var l Label
+			if agent, s := v.state(route); s != Confined {
+				l = Label{Agent: agent, Waiting: s.IsStuck()}
+			}
 			if route.author != unnamed {
 				l.Author = route.author
 			}

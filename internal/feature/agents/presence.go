@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/sys/suspend"
 	"github.com/ace-toolkit/ace/internal/sys/sysinfo"
 )
 
@@ -24,6 +25,8 @@ const (
 	// presenceInterval is how often a waiting reader checks which instances run. A killed
 	// process changes no file.
 	presenceInterval = 500 * time.Millisecond
+	// lapseInterval is how often a waiting reader checks for claims that have lapsed, in seconds.
+	lapseInterval = 30
 	// maxAncestors limits the search for the client of a command.
 	maxAncestors = 32
 )
@@ -35,6 +38,8 @@ type Instance struct {
 	PID     int
 	Command string
 	Since   int64
+	// Suspended says that a signal has stopped the process or its client, as Ctrl-Z does.
+	Suspended bool
 
 	id     string
 	path   string   // of the locked file
@@ -58,7 +63,8 @@ func (a *Agent) Join(ctx context.Context, kind Kind, command string, now int64) 
 	if a == nil {
 		return func() {}, nil
 	}
-	if err := a.registry.Add(ctx, a.name); err != nil {
+	isLocal := !strings.HasPrefix(command, TokenCommand(""))
+	if err := a.registry.db(ctx, true, func(tx SQL) error { return addName(tx, a.name, isLocal) }); err != nil {
 		return nil, err
 	}
 	random := hex.EncodeToString(suite.RandomBytes(8))
@@ -123,7 +129,10 @@ func (r *Registry) running() (list []Instance, err error) {
 		case held && holder != nil:
 			client, _ := strconv.Atoi(parts[2])            // 0 is no client
 			types, _ := os.ReadFile(r.typesFile(parts[3])) // without the list, mail waits for the agent
-			list = append(list, Instance{Name: parts[0], PID: holder.PID, Command: holder.Command, Since: holder.Since, id: parts[1], path: path, types: strings.Fields(string(types)), client: client})
+			list = append(list, Instance{
+				Name: parts[0], PID: holder.PID, Command: holder.Command, Since: holder.Since, Suspended: suspend.Stopped(holder.PID) || client > 0 && suspend.Stopped(client),
+				id: parts[1], path: path, types: strings.Fields(string(types)), client: client,
+			})
 		case !held:
 			os.Remove(path) // no process uses the name again
 			os.Remove(r.typesFile(parts[3]))
@@ -193,14 +202,17 @@ func (a *Agent) IsRunning() bool {
 	return err == nil && v.instance != ""
 }
 
-// Presence returns a text that changes when an instance or a lease starts or ends. It is ""
-// for nil.
+// Presence returns a text that changes when an instance or a lease starts or ends, and when a
+// claim may have lapsed. It is "" for nil.
 func (a *Agent) Presence() string {
 	if a == nil {
 		return ""
 	}
 	v, err := a.registry.view()
-	return fmt.Sprint(v.running, v.leases, err) // the next read reports the error
+	if len(v.running) < 2 { // there is no other claim
+		v.now = 0
+	}
+	return fmt.Sprint(v.running, v.leases, v.now/lapseInterval, err) // the next read reports the error
 }
 
 // Changes returns a channel that receives a value when changes does, and when [Agent.Presence]

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
-	"github.com/ace-toolkit/ace/internal/feature/notify"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -20,6 +19,9 @@ func Hooks(self func() string, registry func() *Registry, caller func(context.Co
 				return err
 			}
 			record, isPost, err := postOfCopy(tx, m)
+			if token := TokenOf(tx.Context()); err == nil && !isPost && token != "" {
+				_, err = tx.Exec("INSERT OR REPLACE INTO outbox_token VALUES (?, ?)", m.ID, token)
+			}
 			if err != nil || !isPost || record.MessageID != m.ID || record.Approval == int64(feature.ApprovalMissing) {
 				return err
 			}
@@ -95,8 +97,8 @@ func (a *Agent) queued(tx *feature.Tx, m feature.Message) error {
 
 // author returns the view of an agent that writes a message. It makes the name known, because
 // the answers will wait for it.
-func (a *Agent) author(tx SQL) (view, error) {
-	if err := addName(tx, a.name); err != nil {
+func (a *Agent) author(tx *feature.Tx) (view, error) {
+	if err := addName(tx, a.name, TokenOf(tx.Context()) == ""); err != nil {
 		return view{}, err
 	}
 	return a.view()
@@ -140,9 +142,12 @@ func (r *Registry) received(tx *feature.Tx, m feature.Message, p Post, self stri
 	if err != nil {
 		return err
 	}
-	mentioned, err := p.knownAgents(tx)
+	mentioned, shutOut, err := r.mentionedAgents(tx, p)
 	if err != nil {
 		return err
+	}
+	if agent == "" && len(mentioned) == 0 && len(shutOut) > 0 { // no other agent may claim it
+		agent = shutOut[0]
 	}
 	if len(mentioned) > 0 && !slices.Contains(mentioned, agent) {
 		if awaited, err := tx.Store.IsAwaited(m.Peer, m.ID, tx.Now); err != nil {
@@ -157,30 +162,12 @@ func (r *Registry) received(tx *feature.Tx, m feature.Message, p Post, self stri
 	if err != nil || agent == "" && !namesItsOpener(m.ThreadID) {
 		return err
 	}
-	if err := r.announceIfStopped(tx, agent); err != nil {
-		return err
-	}
 	_, err = tx.Exec(`INSERT INTO agent_mail (message_id, peer, thread_id, agent, instance) VALUES (?1, ?2, ?3, ?4, ?5)
 		ON CONFLICT DO UPDATE SET thread_id = ?3, agent = ?4, instance = ?5`, m.ID, m.Peer, m.ThreadID, agent, instance)
-	return err
-}
-
-// announceIfStopped tells the owner when mail begins to wait for an agent that does not run.
-// The caller has not recorded the message yet.
-func (r *Registry) announceIfStopped(tx *feature.Tx, agent string) error {
-	if agent == "" || agent == unnamed {
-		return nil
-	}
-	running, _ := r.running() // a broken folder must not stop receiving
-	if slices.ContainsFunc(running, func(i Instance) bool { return i.Name == agent }) {
-		return nil
-	}
-	told, err := tx.Row("SELECT 1 FROM message m INDEXED BY message_waiting"+routeJoin+" WHERE m.handled = 0 AND m.quiet = 0 AND m.seq > 0 AND r.agent = ? AND r.holder = '' AND r.announced = '' LIMIT 1",
-		[]any{agent}, new(int64))
-	if err != nil || told {
+	if err != nil {
 		return err
 	}
-	return notify.Owner(tx.Store, "Mail waits for the agent "+agent+", which is not running.", tx.Now)
+	return r.reportNew(tx, m)
 }
 
 // addressee returns the agent that a received message is for, or "" for any. An exchange

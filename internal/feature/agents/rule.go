@@ -1,8 +1,13 @@
 package agents
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"sync"
+
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/feature/notify"
 )
 
 // Mail identifies a received message.
@@ -17,22 +22,29 @@ type Claimed struct {
 // route is a received message with its row of agent_mail, which the migration describes.
 type route struct {
 	Claimed
-	conversation                       string // the ACE ID of its peer, or the address of the room of a post or a notice
-	messageType                        string
-	handled                            bool
-	agent, instance, holder, announced string
-	author, authorInstance             string
+	conversation                    string // the ACE ID of its peer, or the address of the room of a post or a notice
+	messageType                     string
+	handled                         bool
+	agent, instance, holder, readBy string
+	claimedAt                       int64
+	reported                        State
+	isLocal                         bool // see the table agent
+	author, authorInstance          string
 }
 
 const (
 	routeColumns = `m.peer, m.message_id, m.received_at, m.type, m.handled <> 0, coalesce(r.agent, ''), coalesce(r.instance, ''),
-		coalesce(r.holder, ''), coalesce(r.announced, ''), coalesce(r.author, ''), coalesce(r.author_instance, ''),
+		coalesce(r.holder, ''), coalesce(r.read_by, ''), coalesce(r.claimed_at, 0), coalesce(r.reported, ''),
+		coalesce((SELECT local FROM agent WHERE name = r.agent), 0), coalesce(r.author, ''), coalesce(r.author_instance, ''),
 		coalesce((` + noticeRoom + ` WHERE n.message_id = m.message_id AND n.peer = m.peer), (SELECT mail.peer FROM mail WHERE mail.source = m.seq), '')`
 	routeJoin = ` LEFT JOIN agent_mail r ON r.message_id = m.message_id AND r.peer = m.peer`
 )
 
 func (r *route) fields() []any {
-	return []any{&r.Peer, &r.MessageID, &r.ReceivedAt, &r.messageType, &r.handled, &r.agent, &r.instance, &r.holder, &r.announced, &r.author, &r.authorInstance, &r.conversation}
+	return []any{
+		&r.Peer, &r.MessageID, &r.ReceivedAt, &r.messageType, &r.handled, &r.agent, &r.instance, &r.holder, &r.readBy, &r.claimedAt, (*string)(&r.reported),
+		&r.isLocal, &r.author, &r.authorInstance, &r.conversation,
+	}
 }
 
 func routeOf(tx SQL, m Mail) (r route, found bool, err error) {
@@ -42,9 +54,13 @@ func routeOf(tx SQL, m Mail) (r route, found bool, err error) {
 
 // unhandled returns the unhandled messages for which keep is true, oldest first. It omits
 // those for which [Silence] was called.
-func unhandled(tx SQL, keep func(route) bool) (list []route, err error) {
+func unhandled(tx SQL, keep func(route) bool) ([]route, error) { return unhandledFor(tx, "", keep) }
+
+// unhandledFor is unhandled without the messages that were announced under a key, unless that is "".
+func unhandledFor(tx SQL, key string, keep func(route) bool) (list []route, err error) {
 	var r route
-	err = tx.Rows("SELECT "+routeColumns+" FROM message m INDEXED BY message_waiting"+routeJoin+" WHERE m.handled = 0 AND m.quiet = 0 AND m.seq > 0 ORDER BY m.seq", nil, func() error {
+	err = tx.Rows("SELECT "+routeColumns+" FROM message m INDEXED BY message_waiting"+routeJoin+` WHERE m.handled = 0 AND m.quiet = 0 AND m.seq > 0
+		AND (?1 = '' OR NOT EXISTS (SELECT 1 FROM agent_announced WHERE message_id = m.message_id AND peer = m.peer AND cursor = ?1)) ORDER BY m.seq`, []any{key}, func() error {
 		if keep(r) {
 			list = append(list, r)
 		}
@@ -61,10 +77,13 @@ type view struct {
 	leases       []lease
 	types        []string
 	conversation string
+	now          int64
+	tokens       func() []Token // reads the file only if it is called
 }
 
 // view returns the view of a caller that is no agent.
 func (r *Registry) view() (v view, err error) {
+	v.now, v.tokens = r.Now(), sync.OnceValue(r.Tokens)
 	if v.running, err = r.running(); err == nil {
 		v.leases, err = r.leases() // second, because an instance starts its lease before it exits
 	}
@@ -112,34 +131,38 @@ func (v view) gets(r route) bool {
 		return false
 	case r.authorInstance != "" && r.authorInstance == v.instance:
 		return false // it is for another instance of the author's name
-	case !v.runs(r.instance):
+	case v.instance != "" && r.instance == v.instance:
+		return true
+	case !v.holds(r):
 		return r.holder == v.name || !v.isLeased(r)
-	case v.instance == "":
-		return r.agent == v.name || r.holder == v.name
 	}
-	return r.instance == v.instance
+	return v.instance == "" && v.has(r)
 }
 
-// claim returns the messages that find selects, and makes them the instance's. It takes
-// the store's write lock only if there is something to claim.
-func (a *Agent) claim(ctx context.Context, find func(SQL, view) ([]route, error)) (list []Claimed, err error) {
+// claim returns the messages that find selects, and makes them the instance's. If read is true, the
+// caller gets their content. It takes the store's write lock only if there is something to record.
+func (a *Agent) claim(ctx context.Context, read bool, find func(SQL, view) ([]route, error)) (list []Claimed, err error) {
 	for write, again := false, true; again && err == nil; write = true {
-		err = a.registry.db(ctx, write, func(tx SQL) error {
+		err = a.registry.transact(ctx, write, func(tx *store.Tx) error {
 			list, again = nil, false
 			v, err := a.view() // under the lock, so that it has every instance with a claim
 			if err != nil {
 				return err
 			}
-			routes, err := find(tx, v)
+			routes, err := find(tx.ForFeature(), v)
 			for i := 0; err == nil && i < len(routes); i++ {
 				r := routes[i]
 				list = append(list, r.Claimed)
-				if r.handled || v.instance == "" || r.instance == v.instance {
+				takes := v.instance != "" && r.instance != v.instance
+				reads := read && (takes || !v.isRead(r) && v.has(r))
+				if r.handled || !takes && !reads {
 					continue
 				}
-				if again = !write; write {
-					_, err = tx.Exec(`INSERT INTO agent_mail (message_id, peer, instance, holder) VALUES (?, ?, ?, ?)
-						ON CONFLICT DO UPDATE SET instance = excluded.instance, holder = excluded.holder, agent = iif(agent = excluded.holder, agent, '')`, r.MessageID, r.Peer, v.instance, v.name)
+				if again = !write; write && takes {
+					err = v.takeOver(tx, r)
+				}
+				if write && reads && err == nil {
+					_, err = tx.ForFeature().Exec("UPDATE agent_mail SET read_by = ?, reported = '' WHERE message_id = ? AND peer = ?", cmp.Or(v.instance, byCommand), r.MessageID, r.Peer)
 				}
 			}
 			return err
@@ -148,13 +171,46 @@ func (a *Agent) claim(ctx context.Context, find func(SQL, view) ([]route, error)
 	return list, err
 }
 
-// Take reports whether the agent gets a message, and claims it if it is free. A command that
-// belongs to no instance claims nothing. An unknown message is left to the caller.
+// has reports whether a message is addressed to the agent, or was last claimed by it.
+func (v view) has(r route) bool { return r.agent == v.name || r.holder == v.name }
+
+// takeOver makes a message the instance's. The owner is told if another instance had it and still runs.
+func (v view) takeOver(tx *store.Tx, r route) error {
+	if v.runs(r.instance) && v.needsReport(r) {
+		agent, s := v.state(r)
+		if err := notify.Owner(tx, s.Sentence(agent)+" It has passed to "+v.name+".", v.now); err != nil {
+			return err
+		}
+	}
+	_, err := tx.ForFeature().Exec(`INSERT INTO agent_mail (message_id, peer, instance, holder, claimed_at) VALUES (?1, ?2, ?3, ?4, ?5)
+		ON CONFLICT DO UPDATE SET instance = ?3, holder = ?4, claimed_at = ?5, read_by = '', reported = '', agent = iif(agent = ?4, agent, '')`,
+		r.MessageID, r.Peer, v.instance, v.name, v.now)
+	return err
+}
+
+// SetRead records that the agent has got the content of a message. It claims no free message, and
+// does nothing for nil.
+func (a *Agent) SetRead(ctx context.Context, m Mail) error {
+	if a == nil {
+		return nil
+	}
+	_, err := a.claim(ctx, true, func(tx SQL, v view) ([]route, error) {
+		r, _, err := routeOf(tx, m)
+		if err != nil || !v.has(r) || !v.gets(r) {
+			return nil, err
+		}
+		return []route{r}, nil
+	})
+	return err
+}
+
+// Take reports whether the agent gets a message, and claims it if it is free. It then counts as
+// read. A command that belongs to no instance claims nothing. An unknown message is left to the caller.
 func (a *Agent) Take(ctx context.Context, m Mail) (bool, error) {
 	if a == nil {
 		return true, nil
 	}
-	list, err := a.claim(ctx, func(tx SQL, v view) ([]route, error) {
+	list, err := a.claim(ctx, true, func(tx SQL, v view) ([]route, error) {
 		r, found, err := routeOf(tx, m)
 		if err != nil || found && !v.gets(r) {
 			return nil, err
@@ -179,86 +235,11 @@ func (a *Agent) CountUnhandled(ctx context.Context) (n int, err error) {
 	return n, err
 }
 
-// Unannounced claims and returns the unhandled messages that the agent's instance has not been
-// given, oldest first, and at most limit of them unless that is 0. It returns none if the
-// agent does not run. See [Agent.SetAnnounced].
-func (a *Agent) Unannounced(ctx context.Context, limit int) ([]Claimed, error) {
-	return a.claim(ctx, func(tx SQL, v view) ([]route, error) {
-		list, err := v.unannounced(tx, "")
-		if limit > 0 {
-			list = list[:min(len(list), limit)]
-		}
-		return list, err
-	})
-}
-
-// Waking is [Agent.Unannounced] for a notice that wakes the agent. It omits the messages in the
-// trash. If cursor is not "", all instances with that cursor count as one.
-func (a *Agent) Waking(ctx context.Context, cursor string) ([]Claimed, error) {
-	return a.claim(ctx, func(tx SQL, v view) ([]route, error) {
-		list, err := v.unannounced(tx, cursor)
-		list = slices.DeleteFunc(list, func(r route) bool {
-			trashed := false
-			if err == nil {
-				trashed, err = IsTrashed(tx, r.Mail)
-			}
-			return trashed
-		})
-		return list, err
-	})
-}
-
 // IsTrashed reports whether a message is in the trash. Such a message wakes no agent, but
 // scripts and handlers still get it.
 func IsTrashed(tx SQL, m Mail) (bool, error) {
 	return tx.Row("SELECT 1 FROM message m CROSS JOIN mail ON mail.source = m.seq WHERE m.message_id = ? AND m.peer = ? AND +mail.folder = 'trash'",
 		[]any{m.MessageID, m.Peer}, new(int64))
-}
-
-// cursorKey returns what agent_announced has for a cursor of the agent.
-func (v view) cursorKey(cursor string) string { return v.name + "/" + cursor }
-
-// unannounced returns the agent's messages of which the cursor has not been notified, or the
-// instance if cursor is "".
-func (v view) unannounced(tx SQL, cursor string) ([]route, error) {
-	if v.instance == "" {
-		return nil, nil
-	}
-	if cursor == "" {
-		return unhandled(tx, func(r route) bool { return r.announced != v.instance && v.gets(r) })
-	}
-	list, err := unhandled(tx, v.gets)
-	list = slices.DeleteFunc(list, func(r route) bool {
-		announced := false
-		if err == nil {
-			announced, err = tx.Row("SELECT 1 FROM agent_announced WHERE message_id = ? AND peer = ? AND cursor = ?",
-				[]any{r.MessageID, r.Peer, v.cursorKey(cursor)}, new(int64))
-		}
-		return announced
-	})
-	return list, err
-}
-
-// SetAnnounced records that the result of [Agent.Unannounced] or [Agent.Waking] has reached the
-// agent. If cursor is not "", the instance's claims outlast it by 15 minutes.
-func (a *Agent) SetAnnounced(ctx context.Context, cursor string, list []Claimed) error {
-	v, err := a.view()
-	if err != nil || len(list) == 0 {
-		return err
-	}
-	record, reader := "UPDATE agent_mail SET announced = ?1 WHERE message_id = ?2 AND peer = ?3 AND instance = ?1", v.instance
-	if cursor != "" {
-		record, reader = "INSERT OR IGNORE INTO agent_announced SELECT message_id, peer, ?1 FROM message WHERE message_id = ?2 AND peer = ?3", v.cursorKey(cursor)
-		if err := a.registry.startLease(lease{v.name, v.instance}); err != nil {
-			return err
-		}
-	}
-	return a.registry.db(ctx, true, func(tx SQL) (err error) {
-		for i := 0; err == nil && i < len(list); i++ {
-			_, err = tx.Exec(record, reader, list[i].MessageID, list[i].Peer)
-		}
-		return err
-	})
 }
 
 // Queued reports whether an outgoing message is that of an agent with this name, which then

@@ -14,7 +14,7 @@ import (
 func Variables() []string {
 	return []string{
 		"ACE_MESSAGE_ID", "ACE_FROM", "ACE_TYPE", "ACE_THREAD_ID", "ACE_SENT_AT", "ACE_RECEIVED_AT", "ACE_IDENTITY", "ACE_ATTEMPT", fileVariable,
-		"ACE_ROOM", "ACE_ROOM_ID", "ACE_POST_ID", "ACE_IN_REPLY_TO",
+		"ACE_ROOM", "ACE_ROOM_ID", "ACE_POST_ID", "ACE_IN_REPLY_TO", "ACE_WRITTEN_BY",
 	}
 }
 
@@ -52,6 +52,9 @@ func environment(base []string, identity string, m core.Message, attempt int) []
 	}
 	if m.InReplyTo != "" {
 		env = append(env, "ACE_IN_REPLY_TO="+m.InReplyTo)
+	}
+	if m.Writer.Program {
+		env = append(env, "ACE_WRITTEN_BY="+m.Writer.String())
 	}
 	return env
 }
