@@ -109,6 +109,7 @@ func TestBatchesFallBackToSinglePosts(t *testing.T) {
 }
 
 func TestFanOutSharesOneRequest(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // wrongClock returns by how many seconds the clock of an agent is ahead of the relay's.
@@ -127,6 +128,7 @@ func TestEndedIsShownBeforeItIsStored(t *testing.T) {
 // days of the message, and one for a clock ahead puts it off by minutes. Those behind it
 // wait with it: each would be refused.
 func TestRefusedForTheClock(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, by := range map[string]int64{"behind": -8 * day, "ahead": 5 * day} {
 		t.Run(name, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/revoke"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (p *uploadPair) deleteSent() error {
@@ -43,6 +44,7 @@ func (p *uploadPair) prune() error {
 }
 
 func TestRelayedFileArrivesAfterItsMessageHasEnded(t *testing.T) {
+	testsize.Long(t)
 	type steps []func(*uploadPair) error
 	for name, end := range map[string]steps{
 		"revoke":           {(*uploadPair).revoke},
@@ -87,6 +89,7 @@ func TestUploadOfAnEndedFileIsForgottenWhenItExpires(t *testing.T) {
 }
 
 func TestRelayedFileCanBeWithdrawn(t *testing.T) {
+	testsize.Long(t)
 	for name, withdraw := range map[string]func(p *uploadPair, id string) error{
 		"deleted": func(p *uploadPair, _ string) error { return p.deleteSent() },
 		"erased":  func(p *uploadPair, _ string) error { return p.erase() },

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (p *filePair) usage() (u store.FileUsage) {
@@ -54,6 +55,7 @@ func TestDeclaredSizesKeepNoOtherPeerOut(t *testing.T) {
 }
 
 func TestEndingAContactFreesItsUnfinishedFiles(t *testing.T) {
+	testsize.Long(t)
 	for name, end := range map[string]func(p *filePair) error{
 		"block":  func(p *filePair) error { _, err := p.bob.Block(p.t.Context(), p.alice.ACEID()); return err },
 		"revoke": func(p *filePair) error { _, err := p.bob.Revoke(p.t.Context(), p.alice.ACEID()); return err },

@@ -43,6 +43,7 @@ func TestFileIsHandedOverAtOnce(t *testing.T) {
 
 // A caller's timeout stands still while a slow relay keeps accepting packets.
 func TestAcceptedRoundsCountAsProgress(t *testing.T) {
+	testsize.Long(t)
 	p := newFilePair(t)
 	p.queue([]byte("note"))
 	p.network.delay = 2 * progress.Interval
@@ -54,6 +55,7 @@ func TestAcceptedRoundsCountAsProgress(t *testing.T) {
 }
 
 func TestFilesLeaveRoomForTextsAndEachRunFillsIt(t *testing.T) {
+	testsize.Long(t)
 	p := newFilePair(t, senderBytes(5<<20)) // three parts and the reserve
 	id := p.queue(randomContent(7 * filepart.Size))
 	for round := range int64(2) {
@@ -76,6 +78,7 @@ func TestFilesLeaveRoomForTextsAndEachRunFillsIt(t *testing.T) {
 
 // A job that only sends never reads the receipts that would open its window.
 func TestSenderThatNeverReceivesKeepsSending(t *testing.T) {
+	testsize.Long(t)
 	p := newFilePair(t, senderBytes(2<<20))
 	for i := range 19 {
 		content := randomContent(1 + i/15*filepart.Size/2)
@@ -108,6 +111,7 @@ func TestManySmallFilesAllArrive(t *testing.T) {
 }
 
 func TestFileDoesNotExpireWhileItWaitsItsTurn(t *testing.T) {
+	testsize.Long(t)
 	p := newFilePair(t, senderBytes(2<<20)) // one part
 	ids := []string{p.queue(randomContent(2 * filepart.Size)), p.queue(randomContent(2 * filepart.Size))}
 	p.must(p.alice.SendFiles(t.Context())) // it announces the second

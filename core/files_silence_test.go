@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/proto/fileoffer"
 	"github.com/ace-toolkit/ace/internal/proto/uploadapi"
 	"github.com/ace-toolkit/ace/internal/testing/bubble"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // stallingNetwork leaves the requests that match unanswered.
@@ -33,6 +34,7 @@ func (n *stallingNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestFileWhenTheSharedRelayIsUnresponsive(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		stalls func(r *http.Request, own bool) bool
@@ -85,6 +87,7 @@ func TestFileWhenTheSharedRelayIsUnresponsive(t *testing.T) {
 }
 
 func TestRetryOfAnExpiredOfferUsesParts(t *testing.T) {
+	testsize.Long(t)
 	p := newUploadPair(t)
 	content := randomContent(filepart.Size)
 	id, _ := p.offer(content)

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/internal/filestream"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/proto/uploadapi"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (p *uploadPair) failUploads(status int) {
@@ -26,6 +27,7 @@ func (p *uploadPair) failUploads(status int) {
 }
 
 func TestFileReturnsToAnUploadWhenPartsFailToo(t *testing.T) {
+	testsize.Long(t)
 	for name, status := range map[string]int{"refused": http.StatusForbidden, "outage": http.StatusBadGateway} {
 		t.Run(name, func(t *testing.T) {
 			p := newUploadPair(t)
@@ -43,6 +45,7 @@ func TestFileReturnsToAnUploadWhenPartsFailToo(t *testing.T) {
 }
 
 func TestFileGoesInPartsIfTheRelayCannotStoreUploads(t *testing.T) {
+	testsize.Long(t)
 	p := newUploadPair(t)
 	p.failUploads(http.StatusInternalServerError)
 	content := randomContent(filepart.Size)
@@ -51,6 +54,7 @@ func TestFileGoesInPartsIfTheRelayCannotStoreUploads(t *testing.T) {
 
 // TestUploadCompletesConfirmedParts fills the window of an offline recipient with parts.
 func TestUploadCompletesConfirmedParts(t *testing.T) {
+	testsize.Long(t)
 	p := newUploadPair(t)
 	p.network.noRoom = true
 	p.failUploads(http.StatusForbidden)
@@ -154,6 +158,7 @@ func TestOfferedFileArrivesAfterItsSenderHasUnregistered(t *testing.T) {
 }
 
 func TestContentFollowsItsOfferToTheSecondRelay(t *testing.T) {
+	testsize.Long(t)
 	p, second := newUploadPair(t), newRelay(t)
 	p.bob.reopen(func(c *core.Config) { c.MoreRelays = []string{second.url} })
 	p.bob.publish(true)
@@ -223,6 +228,7 @@ func TestPendingOfferRenewsItsUploadWithoutContent(t *testing.T) {
 }
 
 func TestFileWhoseContentIsAlwaysRefusedExpires(t *testing.T) {
+	testsize.Long(t)
 	p := newFilePair(t)
 	p.network.maxBody = 1 << 20
 	content := randomContent(filepart.Size)
@@ -271,6 +277,7 @@ func TestBlockWithdrawsAnUploadUntilTheUnblock(t *testing.T) {
 }
 
 func TestOfferedFileArrivesAfterItsSenderHasMoved(t *testing.T) {
+	testsize.Long(t)
 	p := newUploadPair(t)
 	content := randomContent(filepart.Size)
 	id, _ := p.offer(content)

@@ -28,6 +28,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/proto/fileoffer"
 	"github.com/ace-toolkit/ace/internal/proto/uploadapi"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -165,6 +166,7 @@ func (p *uploadPair) finish(id string, content []byte) {
 }
 
 func TestUploadedFileIsOneMessage(t *testing.T) {
+	testsize.Long(t)
 	p := newUploadPair(t)
 	for i, size := range []int{filestream.Chunk + 1, 2 * filestream.Chunk, filepart.Size, filepart.Size + 1, 3*filepart.Size - 1} {
 		p.up.Store(0)
@@ -216,6 +218,7 @@ func TestSeveralRecipientsShareOneUpload(t *testing.T) {
 }
 
 func TestFileFallsBackToParts(t *testing.T) {
+	testsize.Long(t)
 	forbidden := func(r *http.Request) (*http.Response, error) {
 		if r.Body != nil {
 			r.Body.Close()
@@ -316,6 +319,7 @@ type readerFunc func([]byte) (int, error)
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func TestTextDoesNotWaitForADownload(t *testing.T) {
+	testsize.Long(t)
 	for name, receive := range map[string]func(*agent, context.Context, func(core.Event)) error{
 		"listen": (*agent).Listen,
 		"pull": func(a *agent, ctx context.Context, on func(core.Event)) error {
@@ -485,6 +489,7 @@ func TestPartsEndARunningDownload(t *testing.T) {
 }
 
 func TestEndedFileLeavesNoUpload(t *testing.T) {
+	testsize.Long(t)
 	for name, end := range map[string]func(p *uploadPair, id string){
 		"the sender cancels": func(p *uploadPair, id string) {
 			p.must(p.alice.CancelFile(p.t.Context(), p.bob.ACEID(), id))

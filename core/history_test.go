@@ -18,6 +18,7 @@ import (
 // The sender has not fetched the receipt and retries after the seen store has evicted
 // the message.
 func TestDeletedMessageDoesNotReturnWithARetry(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, remove := range map[string]func(bob, alice *agent){
 		"delete": func(bob, _ *agent) { check(bob.DeleteMessages(t.Context(), []int64{1})) },

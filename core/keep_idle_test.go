@@ -9,10 +9,12 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/testing/bubble"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // An idle Keep checks once a minute, and still sends a message and runs upkeep on time.
 func TestIdleKeepWaitsForChanges(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, peer, _, relay := withSilentRelay(t)

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // byHand publishes documents of an agent that its endpoint would not make.
@@ -199,6 +200,7 @@ func TestHandleIsPermanent(t *testing.T) {
 // The published prekey is replaced, and not more often than its superseded seeds
 // are kept (04#prekey).
 func TestPrekeysAreReplacedInTime(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	a := newAgent(t, r, closed())

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // linkTo gives an agent a direct link that passes each packet to deliver.
@@ -64,6 +65,7 @@ func TestDirectLinkIsUsedBeforeAWorkingRelay(t *testing.T) {
 }
 
 func TestDeadLinkDoesNotKeepPacketsFromTheRelay(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())
@@ -76,6 +78,7 @@ func TestDeadLinkDoesNotKeepPacketsFromTheRelay(t *testing.T) {
 }
 
 func TestSilentRelayDoesNotDelayPacketsFromTheMesh(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/testing/bubble"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // moveTo publishes at another relay, without upkeep.
@@ -63,6 +64,7 @@ func TestUpkeepNotifiesContactsOfAMove(t *testing.T) {
 }
 
 func TestPacketsAtTheFormerRelayArrive(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	untilMessage := func(t *testing.T, receive func(context.Context, func(core.Event)) error) (n int) {
 		ctx, stop := context.WithCancel(t.Context())

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (a *agent) createLink(o core.LinkOptions) core.CreatedLink {
@@ -153,6 +154,7 @@ func TestOpenedCardShowsNoStranger(t *testing.T) {
 }
 
 func TestLinkThatEndsClosesTheCard(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, state := range []string{core.PairingExpired, core.PairingCancelled, core.PairingDeclined} {
 		t.Run(state, func(t *testing.T) {

@@ -10,11 +10,13 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // TestPoll: what waits is told first, then each message as it comes, and the
 // receive role is held all the while.
 func TestPoll(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // recreate ends the relay, removes all that it has kept, and runs it again at the
@@ -106,6 +107,7 @@ func (a *agent) insist(to *agent, text string) {
 // publishes, and nothing that is sent from then on is skipped, however far the
 // stream was before; also when it happens again.
 func TestRecreatedRelay(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
@@ -147,6 +149,7 @@ func (a *agent) wait(what string, f func() error) {
 // nothing of the one that is there (07#client-rules: "with since set to the last
 // processed id").
 func TestRecreatedRelayRegisteredByAnotherProcess(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())

@@ -42,6 +42,7 @@ func TestQuietPeersKeepTheirPermits(t *testing.T) {
 // A contact packet has one attempt (06#outbox-sender) and may be lost. A permit refresh
 // is therefore repeated daily until it is answered or no valid permit is left.
 func TestUnansweredRefresh(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // forgetful is the way to a relay that loses a registration so many times right
@@ -42,6 +43,7 @@ func (f *forgetful) RoundTrip(q *http.Request) (*http.Response, error) {
 // A listener outlasts a relay that is lost once more while it comes back to it, and
 // does not register without end at one that never keeps it.
 func TestRelayLosesRegistrationRepeatedly(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	ways := map[string]func(*core.Endpoint, context.Context, func(core.Event)) error{
 		"stream": (*core.Endpoint).Listen,

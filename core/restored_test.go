@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // restore makes an agent go on from a backup of its store as it is now, and do what
@@ -63,6 +64,7 @@ func (a *agent) wantDescriptorDue(to *agent, want bool) {
 // What a restored identity sends is receipted although its peer holds a descriptor
 // whose prekey no backup has (04#prekey): a request with the new one goes ahead.
 func TestRestoredIdentityGetsReceipts(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)
@@ -77,6 +79,7 @@ func TestRestoredIdentityGetsReceipts(t *testing.T) {
 // Upkeep sends each admitted peer the request once, and what no relay took again,
 // also by the next process.
 func TestUpkeepAfterARestore(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)
@@ -99,6 +102,7 @@ func TestUpkeepAfterARestore(t *testing.T) {
 // Two peers that lose their prekeys at the same time reconnect, because each request looks
 // up the other's published descriptor.
 func TestBothRestored(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)
@@ -127,6 +131,7 @@ func TestRenewedAfterARestore(t *testing.T) {
 
 // A receipt brings the peer a permit and no descriptor: the request stays due.
 func TestReceiptAfterARestoreIsNoRequest(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)
@@ -156,6 +161,7 @@ func TestReceiptAfterARestoreIsNoRequest(t *testing.T) {
 // Once all descriptors from before the restore have expired, no peer uses a lost
 // prekey.
 func TestLongAfterARestore(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := friendsRestored(t, r)

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const day = int64(86400)
@@ -185,6 +186,7 @@ func TestPrunedMessageComesAgain(t *testing.T) {
 
 // Upkeep keeps handled messages forever, unless the owner has set a retention period.
 func TestUpkeepPrunesTheInbox(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r, alice, _ := handled(t, "one", "two")
 	alice.handle()
@@ -216,6 +218,7 @@ func TestUpkeepPrunesTheInbox(t *testing.T) {
 // That is forever for an open thread in which both sides have sent, and 30 days for a
 // finished one. Other messages in the thread are pruned.
 func TestPruneLeavesTheThreads(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r, buyer, seller := traders(t)
 	r.stand()

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/revoke"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (a *agent) revoke(peer *agent) core.Revocation {
@@ -38,6 +39,7 @@ func (a *agent) wantContacts(n int) {
 }
 
 func TestRevokedPermitDoesNotReadmit(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		end      func(alice, bob *agent)
@@ -88,6 +90,7 @@ func TestWithdrawnRequestCannotBeAccepted(t *testing.T) {
 }
 
 func TestRevokeWithoutTheRelay(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())

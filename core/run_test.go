@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func joinAsContacts(ctx context.Context, relay string) (alice, bob *core.Endpoint) {
@@ -52,6 +53,7 @@ func ExampleEndpoint_Run() {
 }
 
 func TestSendAndWaitResumesAndRunRepeats(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	ctx := t.Context()
 	relay, stop := startRelay()

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // holds reports whether a file in the folder of the agent's store contains text.
@@ -55,6 +56,7 @@ func (a *agent) sql(statement string) {
 // What was asked, sent and received is in no file of either side, whatever became
 // of it.
 func TestNothingWrittenIsInTheFiles(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
@@ -95,6 +97,7 @@ func TestNothingWrittenIsInTheFiles(t *testing.T) {
 // One row that does not open is shown as damaged, and says so when it is asked
 // for by itself; the others are listed, sent and received as before.
 func TestDamagedRowsStandAlone(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, open()), newAgent(t, r, closed())

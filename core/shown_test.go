@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // postbox keeps the packets that go to a relay.
@@ -59,6 +60,7 @@ func (b *postbox) last(messageID string) *packet.Packet {
 // and its kind, and the length of a first attempt, to the byte
 // (06#security-considerations, Relay).
 func TestShown(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/internal/testing/bubble"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // silentRelays is the way to relays of which all but one say nothing until they are told
@@ -91,6 +92,7 @@ func (a *agent) mustPull() {
 // message to another peer is still sent in the same pass (agentlink: different
 // recipients never wait for each other).
 func TestSilentRelaysFreeTheirWorkerSlots(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way, _ := withSilentRelays(t, 3, 2)
@@ -114,6 +116,7 @@ func TestSilentRelaysFreeTheirWorkerSlots(t *testing.T) {
 
 // An immediate retry of all messages does not wait for silent relays either.
 func TestSilentRelaysDoNotBlockImmediateRetries(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way, _ := withSilentRelays(t, 3, 2)
@@ -140,6 +143,7 @@ func TestSilentRelaysDoNotBlockImmediateRetries(t *testing.T) {
 // The messages of a pass of upkeep do not wait for permit refreshes that such relays
 // do not take either, but those behind such a refresh (05#delivery-permits, Upkeep).
 func TestSilentRelaysDelayOnlyTheirOwnPermits(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way, near := withSilentRelays(t, 3, 2)
@@ -159,6 +163,7 @@ func TestSilentRelaysDelayOnlyTheirOwnPermits(t *testing.T) {
 // Regression: if a permit refresh took just long enough to free its worker slot, the
 // message after it waited for all other peers' refreshes.
 func TestMessageFollowsItsLatePermit(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, _, way, near := withSilentRelays(t, 1, 2)
@@ -213,6 +218,7 @@ func TestStoppedPassResumesWithOtherPeers(t *testing.T) {
 
 // Of many peers on one unresponsive relay, only one is served before other peers.
 func TestOnePeerPerRouteIsServedFirst(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, silent := withSilentRelay(t)

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/slownet"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -59,6 +60,7 @@ func (p *slowPair) sendAroundFile(size int) (id string, content []byte) {
 // TestReceiveOnSlowLine receives file parts that take 90 seconds each, longer than any
 // timeout of the client or the relay.
 func TestReceiveOnSlowLine(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, receive := range map[string]func(*testing.T, context.Context, *slowPair, func(core.Event)) error{
 		"pull": func(_ *testing.T, ctx context.Context, p *slowPair, on func(core.Event)) error {
@@ -101,6 +103,7 @@ func downloaded(line *slownet.Line) int64 {
 }
 
 func TestStreamOnSlowLine(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t)
@@ -123,6 +126,7 @@ func TestStreamOnSlowLine(t *testing.T) {
 }
 
 func TestPullKeepsWhatArrivedBeforeTheLineDropped(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t)

@@ -8,9 +8,11 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/task"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestReplyDoesNotOvertakeReceipt(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	t.Run("alone", func(t *testing.T) { replyAfterLostReceipt(t, 0) })
 	t.Run("behind a batch", func(t *testing.T) { replyAfterLostReceipt(t, 3) })

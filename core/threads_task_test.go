@@ -109,6 +109,7 @@ func TestLateAcceptanceIsRetractedDespiteObstacles(t *testing.T) {
 }
 
 func TestVisibleThreadOmitsWithheldMessages(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	_, inviter, invitee := proposedTask(t)
 	invitee.AlsoWithhold(func() policy.Policy {

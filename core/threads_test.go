@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // traders are a buyer and a seller who know each other.
@@ -106,6 +107,7 @@ func TestReceiptBehindADisabledProfile(t *testing.T) {
 }
 
 func TestThreads(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r, buyer, seller := traders(t)
 	if _, _, err := buyer.Thread(t.Context(), seller.ACEID(), "t"); !errors.Is(err, fault.InvalidArgument) {
@@ -178,6 +180,7 @@ func TestThreads(t *testing.T) {
 // (commerce#messages), on both ends; what follows puts an end to that, and no rule
 // refuses an answer.
 func TestThreadExpires(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r, buyer, seller := traders(t)
 	soon := seller.config.Clock() + 1000

@@ -19,6 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/sys/progress"
 	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/slownet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // transmit returns the error of each message.
@@ -130,6 +131,7 @@ func TestClaimsHoldInASlowBacklog(t *testing.T) {
 
 // A backlog on a slow line is recorded as it leaves, and crosses the line once.
 func TestBacklogOnSlowLine(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		const n = 60

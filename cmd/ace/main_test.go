@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Allocations stand in for start-up time, because they do not depend on the machine's
@@ -74,6 +76,7 @@ func TestOnlyTheFirstCollectionIsDelayed(t *testing.T) {
 }
 
 func TestStartStaysWithinItsBudget(t *testing.T) {
+	testsize.Long(t)
 	home := t.TempDir()
 	if err := os.Chmod(home, 0o700); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // uncached is what a cache has to agree with.
@@ -201,6 +202,7 @@ func pick[T any](r *rand.Rand, from []T) T { return from[r.IntN(len(from))] }
 
 // TestPermitCacheAgrees: whatever came before, a cache answers as VerifyPermit.
 func TestPermitCacheAgrees(t *testing.T) {
+	testsize.Long(t)
 	w := newWorld(t)
 	caches := []*admission.PermitCache{admission.NewPermitCache(3), admission.NewPermitCache(100)}
 	r := rand.New(rand.NewPCG(1, 2))

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // constants returns the events that the package names, by the names.
@@ -72,6 +73,7 @@ func TestEachEventHasASentence(t *testing.T) {
 // What is in the vocabulary is written somewhere: a reader who waits for an event
 // does not wait for nothing.
 func TestEachEventIsWritten(t *testing.T) {
+	testsize.Long(t)
 	var source strings.Builder
 	for _, dir := range []string{"../../core", "../../internal/app", "../../internal/cli"} {
 		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {

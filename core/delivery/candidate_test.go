@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // TestOrderOfCandidateSteps: a stranger's request runs 1, 2, 5, 6, 7, 8, then its
@@ -93,6 +94,7 @@ func behind(t *testing.T) (w *world, alice, bob *endpoint) {
 // step 9 and the checks of step 10; other packets are dropped
 // (06#receive-pipeline, Contact candidates).
 func TestContactOfAPeerBehindItsPin(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	contact := func(s *scene, kind string) {
 		body := s.bob.requestBody(s.alice, profile.TextID, 600).With("kind", wire.NewString(kind))

@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // naiveSeen is 06#deduplication word by word over a slice.
@@ -104,6 +105,7 @@ func (s *naiveSeen) fold() {
 // packets, clocks that go back included: with what it reads remembered for one
 // packet, and for all.
 func TestSeenStoreModel(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for i := range uint64(10) {
 		seed, remember := i%5, i >= 5

@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // receivePage has an endpoint take a page, and returns what it was told.
@@ -126,6 +127,7 @@ func TestReceiptFailsWithinAPage(t *testing.T) {
 // The chunk that was processed while the receipt of an earlier one failed comes
 // again too, and what is new of it is told once.
 func TestReceiptFailsDuringTheNextChunk(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w, alice, bob := friends(t)
 	const count = 70 // more than one chunk
@@ -299,6 +301,7 @@ func (e *endpoint) kept(peers ...*endpoint) (kept []any) {
 
 // A page comes to the same as its entries one by one, whatever is in it.
 func TestPageIsItsEntriesInOrder(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w, alice, bob := friends(t)
 	carol := w.newEndpoint(t, "open", nil)

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (e *endpoint) permit(of *endpoint, d store.PermitDirection) (p store.Permit) {
@@ -297,6 +298,7 @@ func TestStrangersSource(t *testing.T) {
 // A stranger's request is held with a log as long as may be, and dropped with one
 // more event.
 func TestStrangersLongLog(t *testing.T) {
+	testsize.Long(t)
 	w := newWorld()
 	alice, mallory := w.newEndpoint(t, "open", nil), w.newIdentity(t)
 	for mallory.id.State().Seq()+1 < wire.MaxStrangerKELEvents {

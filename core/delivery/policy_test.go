@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/commerce"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // under opens an endpoint again with a policy.
@@ -391,6 +392,7 @@ func TestRuleThatCannotBeFollowedWithholds(t *testing.T) {
 // TestFullQuarantineIsReported: a message that was receipted, and goes for want of room
 // in quarantine, is in the audit log.
 func TestFullQuarantineIsReported(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	_, alice, bob := friends(t)
 	alice.under(policy.Rule{Direction: policy.In, Do: policy.Deny})

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // reading takes pages with one reading, and returns what it was told.
@@ -220,6 +221,7 @@ func TestTwoPacketsAwaitingRetry(t *testing.T) {
 // The window is bounded. Entries beyond the limit wait until the packet that awaits a
 // retry is finished.
 func TestReadingIsBounded(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	alice, _, net, entries := failFirstReceipt(t, nil)
 	r := alice.reading()

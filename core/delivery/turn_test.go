@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // postedSince returns the IDs of the packets posted since there were so many.
@@ -22,6 +23,7 @@ func (w *world) postedSince(n int) (ids []string) {
 // and whatever the results. Retries and messages to other peers neither wait nor block
 // (agentlink: jobs to one recipient leave in the order they were created).
 func TestFirstAttemptsInOrder(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, refuse := range map[string]error{"taken": nil, "refused": fault.New(fault.RelayUnavailable, "down")} {
 		t.Run(name, func(t *testing.T) {
@@ -135,6 +137,7 @@ func TestTurnsWithoutTime(t *testing.T) {
 // the retry schedule, with the reason in its entry, and goes on when that is over
 // (agentlink: before each attempt, 06#outbox-sender step 3).
 func TestBeforeEachAttempt(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		spoil, mend func(alice, bob *endpoint)

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // largest fills every member of a descriptor to its bound (04#fields).
@@ -35,6 +36,7 @@ func largest() descriptor.Fields {
 // emergency happen then, and publishes the largest descriptor with it: what a
 // builder lets grow never outgrows MAX_PUBLISHED_AGENT_BYTES (04#fields).
 func TestFullLogStaysPublishable(t *testing.T) {
+	testsize.Long(t)
 	p := newPerson(t, now-100)
 	for p.state.Budget().Appends() >= 3 {
 		p = p.dlg(t, now-50, now+wire.MaxSigningKeyLifetime-100)

@@ -10,9 +10,11 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/local"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAskGetsTheReply(t *testing.T) {
+	testsize.Long(t)
 	defer setUpAliceAndBob()()
 	must(0, os.Remove(filepath.Join(os.Getenv("HOME"), ".config", "ace", "config.toml")))
 	ctx, stop := context.WithCancel(t.Context())

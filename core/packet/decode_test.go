@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // decodeSlowly decodes without the short way for canonical text.
@@ -98,6 +99,7 @@ func mustSet(v wire.Value, to, from string) wire.Value {
 // packet: the short way must accept exactly the canonical ones and read the
 // same out of them.
 func TestShortWayAgrees(t *testing.T) {
+	testsize.Long(t)
 	raw := samplePacket(t).Raw()
 	accepted := 0
 	for i := 0; i < len(raw); i++ {

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // decodeSendSlowly is DecodeSend by way of the whole tree.
@@ -200,6 +201,7 @@ func TestDecodeSendOrder(t *testing.T) {
 // TestDecodeSendShortWayAgrees changes, doubles and drops bytes of a canonical
 // body.
 func TestDecodeSendShortWayAgrees(t *testing.T) {
+	testsize.Long(t)
 	p, permit := sendParts(t)
 	body := relayapi.SendBody(p, permit)
 	accepted := 0
@@ -225,6 +227,7 @@ func inLongValue(body []byte, i int) bool {
 // TestDecodeSendMemory: no body costs more than a small multiple of its size,
 // whatever it holds. A tree of the first one takes 45 times its size.
 func TestDecodeSendMemory(t *testing.T) {
+	testsize.Long(t)
 	p, permit := sendParts(t)
 	fill := func(n int, element func(i int) string) string {
 		var b strings.Builder

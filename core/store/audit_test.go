@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // numbers returns the At of rows.
@@ -139,6 +140,7 @@ func TestAuditEndsByAge(t *testing.T) {
 
 // What was noted before schema 7 is an event of today's vocabulary.
 func TestSchema3KeepsTheAuditLog(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	path := unpackSchema3(t)
 	db, err := sql.Open("sqlite", path)

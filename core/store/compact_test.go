@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestCompactReturnsSpace(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, setup := range map[string]string{"new": "", "earlier release": "PRAGMA auto_vacuum = NONE; VACUUM"} {
 		t.Run(name, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/sqlconn"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Examine counts what waits beside a store that is in use, and changes no file.
@@ -92,6 +93,7 @@ func TestExamine(t *testing.T) {
 
 // An error that prevents reading a store does not mean that the store is damaged.
 func TestExamineDistinguishesDamageFromAccessErrors(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		make    func(t *testing.T, path string)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/sys/lockname"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // openAndAudit opens and closes a store, and reports whether it recorded a loss.
@@ -23,6 +24,7 @@ func openAndAudit(t *testing.T, path string) (lost bool, err error) {
 }
 
 func TestLostStoreIsDetected(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	empty := func(path string) error { return os.Truncate(path, 0) }
 	unmarked := func(path string) error { return os.Remove(markerPath(path)) }

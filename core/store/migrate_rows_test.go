@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // upgraded writes a store of the given schema version, runs script in it and opens it. The
@@ -55,6 +56,7 @@ func TestMigrationCopiesAgentCursors(t *testing.T) {
 }
 
 func TestMigrationDerivesPostDecisions(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	script := "INSERT INTO room_copy VALUES ('without an outbox row', 'p', 'r', 'lost', 1, '')"
 	var want []string
@@ -85,6 +87,7 @@ func TestMigrationDerivesPostDecisions(t *testing.T) {
 }
 
 func TestMigrationKeepsOnlyTheClaimsOfRooms(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	db := upgraded(t, 34, `
 		INSERT INTO room_contact VALUES ('member', 0, 0), ('in review', 1, 0), ('revoked', 0, 70), ('named', 0, 0),
@@ -101,6 +104,7 @@ func TestMigrationKeepsOnlyTheClaimsOfRooms(t *testing.T) {
 }
 
 func TestMigrationCountsAnOwnRequestAsAChoice(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	db := upgraded(t, 37, `
 		INSERT INTO contact (peer, state, profile, since, expires_at) VALUES
@@ -110,6 +114,7 @@ func TestMigrationCountsAnOwnRequestAsAChoice(t *testing.T) {
 }
 
 func TestMigrationKeepsTransfersTasksAndOwnChoices(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	db := upgraded(t, 38, `
 		INSERT INTO room VALUES ('r', 'team', 'team', 'member', 'bob', 1, 9);
@@ -130,6 +135,7 @@ func TestMigrationKeepsTransfersTasksAndOwnChoices(t *testing.T) {
 
 // An earlier release let the owner edit one copy. That text becomes the post's.
 func TestMigrationListsTheEditedCopyOfAPost(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	post := threadid.Post{Room: threadid.NewRoomID(), Roster: 2, ID: threadid.NewPostID(), ReplyTo: threadid.NewPostID(), WrittenAt: 5}
 	db := upgraded(t, 40, fmt.Sprintf(`

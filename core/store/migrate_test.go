@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // openSchema3 opens a copy of a store that the program wrote before schema 4: 240
@@ -53,6 +54,7 @@ func unpackSchema3(t *testing.T) (path string) {
 }
 
 func TestSchema3KeepsMessages(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s, path := openSchema3(t)
 	db, err := sql.Open("sqlite", path)
@@ -126,6 +128,7 @@ func TestSchema3KeepsTheSeenStore(t *testing.T) {
 }
 
 func TestSchema3KeepsTheRest(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s, path := openSchema3(t)
 	update(t, s, func(tx *store.Tx) error {

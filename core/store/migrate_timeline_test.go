@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestMigrationBuildsTheTimeline(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	room, key := strings.Repeat("a", 32), func(digit string) string { return strings.Repeat(digit, 16) }
 	script := fmt.Sprintf(`INSERT INTO note VALUES ('identity', 'me');

@@ -139,6 +139,7 @@ func TestQuarantineNumbers(t *testing.T) {
 // The numbers of a store from before go on behind the last one it gave, also when
 // that one was dropped.
 func TestQuarantineNumbersAreNotReused(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	if err := prepareFile(path); err != nil {

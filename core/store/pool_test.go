@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func rename(name string) func(*Tx) error {
@@ -55,6 +57,7 @@ func TestWriteDuringBorrowedRead(t *testing.T) {
 
 // Loans, pauses and concurrent transactions lose no connection, so Close returns.
 func TestConcurrentLoans(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for range 10 {
 		s := openNew(t)

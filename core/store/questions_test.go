@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // exchange writes the messages of one peer and of this identity's handler.
@@ -112,6 +113,7 @@ func TestOnlyALaterAnswerIsAwaitedUntilTheReservationEnds(t *testing.T) {
 }
 
 func TestQuestionsAreNoLoop(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	const rounds = 15
 	one, fresh := threadid.NewQuestion(""), func() string { return threadid.NewQuestion("") }

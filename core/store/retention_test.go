@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // received is a message of a peer that came at the given time.
@@ -118,6 +119,7 @@ func TestMessageNumbersAreGivenOnce(t *testing.T) {
 // TestDeleteHandledInPortions: a call removes a bounded number of messages and of
 // bytes, and looks at what it has left once.
 func TestDeleteHandledInPortions(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name   string
@@ -193,6 +195,7 @@ func TestDeletedMessageLeavesTheFiles(t *testing.T) {
 // TestSchema3CanPrune: what an older program has written can be removed, and is
 // counted as before.
 func TestSchema3CanPrune(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s, _ := openSchema3(t)
 	update(t, s, func(tx *store.Tx) error {

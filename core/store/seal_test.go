@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // written are three rows of each table that holds what people wrote: two of one
@@ -105,6 +106,7 @@ func execute(t *testing.T, path, statement string) {
 // (agentlink-messages, At rest on your node: "with the message's record ID as associated
 // data").
 func TestBodiesAreBoundToTheirRows(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	const swap = "UPDATE %[1]s SET sealed = o.sealed FROM (SELECT seq, sealed FROM %[1]s) AS o WHERE o.seq = 3 - %[1]s.seq AND %[1]s.seq <= 2"
 	for name, c := range map[string]struct {

@@ -152,6 +152,7 @@ func holds(t testing.TB, dir, text string) bool {
 // Opening a store of before seals every row, and while it is open nothing that
 // was in the clear is in a file, the write-ahead log included.
 func TestMigrationSealsRows(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, count := range []int{1, 100, 450} {
 		dir := schema4(t, count)
@@ -197,6 +198,7 @@ func TestOlderProgramCannotWriteClearRows(t *testing.T) {
 // While another process reads, the traces of the rows stay, and the next opening
 // removes them.
 func TestTracesAreErasedWithoutReaders(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	dir := schema4(t, 450)
 	path := filepath.Join(dir, "store.db")

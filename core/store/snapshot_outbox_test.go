@@ -6,9 +6,12 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestEarlierBackupsAbandonOnlyUnapprovedMessages(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "store.db")
 	db, err := sql.Open("sqlite", path)

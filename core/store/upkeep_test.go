@@ -10,6 +10,7 @@ import (
 	_ "modernc.org/sqlite" // the driver that the tests open files with
 
 	"github.com/ace-toolkit/ace/core/suite"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // What upkeep asks for costs what is due, however many peers and messages there
@@ -57,6 +58,7 @@ func plan(t *testing.T, s *Store, query string) (steps []string) {
 
 // A store of the first schema keeps its rows.
 func TestMigrationKeepsRows(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ace", "store.db")
 	if err := prepareFile(path); err != nil {

@@ -5,9 +5,12 @@ import (
 	"encoding/base64"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestPlainPrefixAgreesWithIsPlain(t *testing.T) {
+	testsize.Long(t)
 	for _, filler := range []byte{'a', ' ', '#', 0xff, 0xa2} {
 		for i := range 6 * 40 {
 			at := i/40*plainBlock*2/3 + i%40 // in each kind of block

@@ -5,11 +5,14 @@ import (
 	"strings"
 	"testing"
 	"unsafe"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // TestLongListsGrowOnce: the room that a long list gets is that of its
 // elements, whatever they hold, and no text buys more than its length allows.
 func TestLongListsGrowOnce(t *testing.T) {
+	testsize.Long(t)
 	const n = 3 * manyElements
 	for _, element := range []string{`0`, `"a,]}\\\",["`, `[1,[2,3],{"a":"]"}]`, `{"a":1,"b":[",",2]}`} {
 		v, err := Parse([]byte("[["+strings.Repeat(element+" , ", n-1)+element+"],[1,2]]"), MaxJSONDepth)

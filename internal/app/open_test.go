@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/apptest"
 	"github.com/ace-toolkit/ace/internal/app/send"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestOpenNeedsARelayOnlyOnline(t *testing.T) {
@@ -34,6 +35,7 @@ func TestOpenNeedsARelayOnlyOnline(t *testing.T) {
 }
 
 func TestOpenSessionChecksThePassphrase(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	a := apptest.NewApp(t)
 	id := apptest.Create(t, a, "", "alice", []byte("the right one"))
@@ -63,6 +65,7 @@ func TestOpenReadsTheRulesAgain(t *testing.T) {
 }
 
 func TestRunReloadsChangedRules(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	alice, bob := apptest.Contacts(t)
 	alice.Configure(denyAll)

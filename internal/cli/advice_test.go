@@ -32,6 +32,7 @@ func TestProfileThatCannotBeRemoved(t *testing.T) {
 
 // The advice was once to connect, which fails for a blocked peer too.
 func TestRenewalForABlockedPeer(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
@@ -44,6 +45,7 @@ func TestRenewalForABlockedPeer(t *testing.T) {
 
 // The advice was once to look the issuer up, which the command has just done.
 func TestVoidCredentialNeedsANewOne(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
@@ -57,6 +59,7 @@ func TestVoidCredentialNeedsANewOne(t *testing.T) {
 
 // By a clock that is behind, young permits were once called void.
 func TestPermitsAheadOfTheClock(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)
@@ -88,6 +91,7 @@ func TestAdviceAboutABackupOfAnOlderKey(t *testing.T) {
 
 // A listener needs the passphrase again at the next signing key, maybe months later.
 func TestAdviceAboutAListenerWithTheOldPassphrase(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
@@ -97,6 +101,7 @@ func TestAdviceAboutAListenerWithTheOldPassphrase(t *testing.T) {
 }
 
 func TestPullAfterARecoveryElsewhere(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)

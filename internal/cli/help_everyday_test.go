@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
@@ -57,6 +58,7 @@ func TestEveryCommandStaysDiscoverable(t *testing.T) {
 }
 
 func TestHelpNamesTheUsualCommand(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	for _, j := range jobs() {

@@ -62,6 +62,7 @@ func TestPullWithADamagedPin(t *testing.T) {
 // The log of a store that was replaced stayed beside the other one, and was played into
 // it. It belongs to the file that was moved away.
 func TestStoreReplacedUnderAListener(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	path := p.Path(bobsStore)

@@ -22,6 +22,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/testing/proxytest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // privateRelay starts a relay behind TLS with a self-signed certificate. Its URL
@@ -46,6 +47,7 @@ func privateRelay(t *testing.T, s *clitest.Stage) (public string, front *httptes
 }
 
 func TestCompanyNetwork(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := &clitest.Pair{Stage: clitest.NewStage(t)}
 	public, front := privateRelay(t, p.Stage)

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Each of these was taken, and could allow what its writer meant to stop.
@@ -32,6 +33,7 @@ func TestPolicyTyposAreRefused(t *testing.T) {
 
 // Rules under a misspelt name held for nobody, and only doctor said so.
 func TestPolicyOfNoIdentityIsWarnedOf(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	const rules = ".policy]\nrules = [{do = 'deny'}]\n"

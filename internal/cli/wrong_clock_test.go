@@ -67,6 +67,7 @@ func TestWrongClockInJSON(t *testing.T) {
 
 // To look at the Outbox by a clock that is ahead ends nothing, and puts nothing off.
 func TestOutboxByAClockAhead(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.BesideRelay(t)
 	bob := s.Befriend()

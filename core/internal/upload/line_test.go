@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/internal/testing/bubble"
 	"github.com/ace-toolkit/ace/internal/testing/slownet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -108,6 +109,7 @@ func buffering(limit int64) func(http.Handler) http.Handler {
 }
 
 func TestBreakingLine(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, proxy := range map[string]func(http.Handler) http.Handler{"direct": direct, "buffering proxy": buffering(1 << 20)} {
 		t.Run(name, func(t *testing.T) {
@@ -159,6 +161,7 @@ func TestSmallRequestsPassATransfer(t *testing.T) {
 }
 
 func TestLongPathNeedsFewRoundTrips(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		const roundTrip = 40 * time.Millisecond

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/core/relayclient"
 	"github.com/ace-toolkit/ace/internal/testing/pgtest"
 	"github.com/ace-toolkit/ace/internal/testing/testnet"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/relaysvc"
 )
 
@@ -27,6 +28,7 @@ http {
 }`
 
 func TestBehindNginx(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	program, err := exec.LookPath("nginx")
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // evalLines sends the lines to `eval`, which has to exit 0, and returns the
@@ -191,6 +192,7 @@ func acceptedInput(t *testing.T, kind, member string) string {
 // TestDriverEvalLongLines: a long line is answered, and one without bound is
 // answered without being held in memory.
 func TestDriverEvalLongLines(t *testing.T) {
+	testsize.Long(t)
 	long := strings.Repeat("A", 4<<20)
 	line := `{"kind":"base64","input":{"op":"decode","text":"` + long + `"},"now":1}`
 	// Blanks after a whole value: what follows them has to count.

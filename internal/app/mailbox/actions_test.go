@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 var everything = Query{Filter: Filter{Folder: All}}
@@ -36,6 +37,7 @@ func (f *fixture) checkTotals(t *testing.T) {
 }
 
 func TestRandomActionsKeepTotalsAndUndoExactly(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	f, r := inMemory(t), rand.New(rand.NewPCG(1, 2))
 	actions := []func(context.Context, Selection) (Change, error){f.MarkSeen, f.MarkUnseen, f.Archive, f.Trash, f.Restore}

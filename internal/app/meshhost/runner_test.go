@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/internal/app/meshhost"
 	"github.com/ace-toolkit/ace/internal/mesh"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -45,6 +46,7 @@ func newNode(t *testing.T, u *apptest.User, options *meshhost.Options) *node {
 }
 
 func TestNodesLinkOverTheirAddresses(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	alice, bob := apptest.Contacts(t)
 	a := newNode(t, alice, &meshhost.Options{Listen: []string{"127.0.0.1:0"}})

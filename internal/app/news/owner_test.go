@@ -18,6 +18,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apptest"
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/feature/notify"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAFeatureAnnouncesALineToTheOwner(t *testing.T) {
@@ -214,6 +215,7 @@ func TestAChangeOfTheAddressIsAnnouncedAtTheEarlierOne(t *testing.T) {
 }
 
 func TestARunningProcessFollowsANewAddress(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := newPhone(t)
 	o := newPhoneOwner(t, "[notify]\ndesktop = false")

@@ -10,9 +10,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/apptest"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAnAgentIsToldThatOnlyTheOwnerNamesAMemberPastARule(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	team := apptest.Team(t, "ann", "bob")
 	ann, bob := team[0], team[1]

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apptest"
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/view"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestResolveAcceptsEveryFormOfAPeer(t *testing.T) {
@@ -34,6 +35,7 @@ func TestResolveAcceptsEveryFormOfAPeer(t *testing.T) {
 }
 
 func TestAHandleAtTheOwnRelayDoesNotCaptureAContactsName(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	home, _ := apptest.StartRelay(t)
 	other, _ := apptest.StartRelay(t)

@@ -6,10 +6,12 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/rekey"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // No seq may be signed twice (01#rotation-and-recovery).
 func TestOutdatedCopySignsNoEvent(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	relay, _ := startRelay(t)
 	first, _ := newMachine(t, relay)

@@ -7,9 +7,11 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/internal/app/rekey"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestRecoverySupersedesAForkUnderTheSameRoot(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	relay, _ := startRelay(t)
 	owner, nextRoot := newMachine(t, relay)
@@ -52,6 +54,7 @@ func TestRecoveryRefusesUnrelatedLogs(t *testing.T) {
 }
 
 func TestRecoveryUsesTheNewestLog(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	relay, stop := startRelay(t)
 	owner, _ := newMachine(t, relay)

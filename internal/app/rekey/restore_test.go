@@ -11,9 +11,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/rekey"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestRestoreReplacesAStoreOnlyIfLostOrAsked(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	relay, _ := startRelay(t)
 	m, _ := newMachine(t, relay)
@@ -64,6 +66,7 @@ func TestRestoreReplacesAStoreOnlyIfLostOrAsked(t *testing.T) {
 }
 
 func TestRestoreRefusesOutdatedKeys(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	relay, _ := startRelay(t)
 	m, _ := newMachine(t, relay)

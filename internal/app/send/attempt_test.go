@@ -7,10 +7,12 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apptest"
 	"github.com/ace-toolkit/ace/internal/app/send"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A listener can attempt a message before the command that queued it.
 func TestFailedAttemptOfAnotherProcessIsExplained(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for cause, want := range map[string]string{
 		"outage": "not relayed yet: the relay is unreachable or busy",

@@ -8,9 +8,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apptest"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestRetryOfAPostSkipsARemovedMember(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	team := apptest.Team(t, "ann", "bob", "eve")
 	ann, bob, eve, ctx := team[0], team[1], team[2], t.Context()

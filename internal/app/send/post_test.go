@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // tryTo resolves the recipient of a request and sends it.
@@ -54,6 +55,7 @@ func wantError(t *testing.T, err error, part string) {
 }
 
 func TestPostIsOneMessageForItsAuthor(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	team := apptest.Team(t, "ann", "bob", "eve")
 	ann, bob, eve, ctx := team[0], team[1], team[2], t.Context()
@@ -100,6 +102,7 @@ func TestPostIsOneMessageForItsAuthor(t *testing.T) {
 }
 
 func TestRepliesToAPost(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	team := apptest.Team(t, "ann", "bob", "eve")
 	ann, bob, eve, ctx := team[0], team[1], team[2], t.Context()
@@ -137,6 +140,7 @@ func TestRepliesToAPost(t *testing.T) {
 }
 
 func TestPostsThatAreRefused(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	team := apptest.Team(t, "ann", "bob", "eve")
 	ann, bob, eve := team[0], team[1], team[2]
@@ -190,6 +194,7 @@ func TestPostWaitsForAJoin(t *testing.T) {
 }
 
 func TestHeldPostIsDecidedOnce(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	team := apptest.Team(t, "ann", "bob", "eve")
 	ann, ctx := team[0], t.Context()

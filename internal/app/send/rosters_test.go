@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/app/apptest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAPostFollowsTheRosterThatWaitsAtTheRelay(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	team := apptest.Team(t, "ann", "bob", "eve")
 	ann, bob, eve := team[0], team[1], team[2]

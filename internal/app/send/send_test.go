@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/apptest"
 	"github.com/ace-toolkit/ace/internal/app/send"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestRequestIDQueuesOneMessage(t *testing.T) {
@@ -35,6 +36,7 @@ func TestRequestIDQueuesOneMessage(t *testing.T) {
 }
 
 func TestSendFollowsThePolicy(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	alice, bob := apptest.Contacts(t)
 	alice.Restart(`policy.rules = [{ peer = "bob", do = "deny" }]`)
@@ -67,6 +69,7 @@ func TestSendKeepsTheMessageWhileTheRelayIsDown(t *testing.T) {
 }
 
 func TestSendToAllIsolatesFailuresAndSkipsDuplicates(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	alice, bob := apptest.Contacts(t)
 	carol, stranger := apptest.NewUser(t, alice.Relay(), "carol"), apptest.NewUser(t, alice.Relay(), "dave")

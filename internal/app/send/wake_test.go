@@ -12,9 +12,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestWhomAPostWakes(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	team := apptest.Team(t, "ann", "bob")
 	ann, bob, ctx := team[0], team[1], t.Context()
@@ -96,6 +98,7 @@ func TestWhomAPostWakes(t *testing.T) {
 }
 
 func TestOwnerChoosesAllPosts(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	team := apptest.Team(t, "ann", "bob")
 	ann, bob, want := team[0], team[1], 0

@@ -8,9 +8,11 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestSavedPathsWorkFromAnyFolder(t *testing.T) {
+	testsize.Long(t)
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--name", "ann", "--no-publish", "--passphrase-file", s.Write("pass", "tuba yacht\n"))
 	clitest.Must(t, os.Chmod(s.Write("print", "#!/bin/sh\necho tuba yacht\n"), 0o700))
@@ -33,6 +35,7 @@ func TestSavedPathsWorkFromAnyFolder(t *testing.T) {
 }
 
 func TestSetRefusesUnusableFiles(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--name", "ann", "--no-publish", "--passphrase-file", s.Write("pass", "tuba yacht\n"))
@@ -67,6 +70,7 @@ func TestSetRefusesCommandsThatNeedTheCurrentFolder(t *testing.T) {
 }
 
 func TestSourceOfOneIdentityLeavesTheOthers(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	first, second := s.Write("first", "tuba yacht\n"), s.Write("second", "other words\n")

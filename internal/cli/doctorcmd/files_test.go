@@ -13,10 +13,12 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Other commands refuse unsafe files, but doctor must still run and report them.
 func TestDoctorOfFiles(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	old := time.Now().Add(-2 * leftoverAge)
@@ -130,6 +132,7 @@ func TestDoctorOfLocks(t *testing.T) {
 }
 
 func TestDoctorOfTheConfiguration(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	repair := func(s *clitest.Stage) { writeConfig(s, "default_identity = \"default\"\n") }
 	runScenarios(t, false, []scenario{

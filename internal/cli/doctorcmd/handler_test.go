@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A message that the handler no longer gets is a problem.
@@ -47,6 +48,7 @@ func TestDoctorDiscardsNoBacklog(t *testing.T) {
 
 // A handler that crashes the listener at every start is reported.
 func TestDoctorOfAHandlerCutOff(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Send("fatal")

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Each way in which a passphrase source can fail. The cases share one identity, because
 // unlocking is slow.
 func TestDoctorOfThePassphrase(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	file := func(s *clitest.Stage, text string) string {

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // After a recovery on another machine, no command that signs with the old keys helps.
 func TestDoctorOffersNoFixWithReplacedKeys(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	for _, i := range []scenario{

@@ -106,6 +106,7 @@ func TestDoctorOfTheStore(t *testing.T) {
 
 // The suggested fix performs overdue and postponed attempts.
 func TestDoctorOfAnOverdueOutbox(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()

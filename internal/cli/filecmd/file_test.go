@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func alice(args ...string) []string { return append([]string{"--as", "alice"}, args...) }
@@ -142,6 +143,7 @@ func TestHandlerGetsPrivateCopy(t *testing.T) {
 }
 
 func TestSeveralRecipients(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("init", "--yes", "--name", "carol", "--relay", "dev", "--contact", "open", "--accept", "text")

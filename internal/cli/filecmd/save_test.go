@@ -13,6 +13,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestSaveWritesThroughPipesDevicesAndLinks(t *testing.T) {
@@ -93,6 +94,7 @@ func TestEraseRemovesCopiesOfAKilledListener(t *testing.T) {
 }
 
 func TestRestoreFreesTheQuota(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("config", "set", "files.max_total", "7")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // uploaded is large enough to travel as an upload.
@@ -26,6 +27,7 @@ func storedContent(p *clitest.Pair) (paths []string) {
 }
 
 func TestCancelSaysWhetherTheRecipientCanGetTheFile(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	send := func(content string, flags ...string) string {
@@ -62,6 +64,7 @@ func TestCancelSaysWhetherTheRecipientCanGetTheFile(t *testing.T) {
 }
 
 func TestEndOfAFileLeavesNoContent(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, command := range []string{"file cancel ID", "outbox abandon ID --yes", "trash delete ID --yes", "contact erase PEER --yes"} {
 		t.Run(command, func(t *testing.T) {
@@ -93,6 +96,7 @@ func TestForgettingAContactLeavesOnlyTheUpload(t *testing.T) {
 }
 
 func TestRoomIsNotDeletedBeforeARelayedFileHasArrived(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	p.Must("--as", "bob", "send", "team", "--file", p.Write("source", uploaded))

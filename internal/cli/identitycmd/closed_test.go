@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // An identity that moves to a new machine is open only if its owner set that and has not
 // closed it since.
 func TestClosedStaysClosedOnANewMachine(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	link, closeCard := []string{"pair", "bob", "--no-wait"}, []string{"card", "set", "--yes", "--contact", "closed"}

@@ -6,10 +6,12 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // TestKeyringEntryOfRelease unlocks an identity with the keyring that a release filled.
 func TestKeyringEntryOfRelease(t *testing.T) {
+	testsize.Long(t)
 	d := newDesktop(t)
 	archive, err := filepath.Abs("../../../testdata/compat/835bee1/private/keyring.tar.bz2")
 	clitest.Must(t, err)

@@ -170,6 +170,7 @@ func TestKeyringForExistingIdentity(t *testing.T) {
 }
 
 func TestKeyringFailuresChangeNothing(t *testing.T) {
+	testsize.Long(t)
 	d := newDesktop(t)
 	d.says(apperr.ExitOK, "", "init", "--yes")
 	d.extendTimeout()
@@ -190,6 +191,7 @@ func TestKeyringFailuresChangeNothing(t *testing.T) {
 }
 
 func TestKeyringResetIsRecoveredInPlace(t *testing.T) {
+	testsize.Long(t)
 	d := newDesktop(t)
 	d.startKeyring()
 	d.extendTimeout()

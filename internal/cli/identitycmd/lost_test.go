@@ -48,6 +48,7 @@ func TestRestoreOverALostStore(t *testing.T) {
 }
 
 func TestStartingOverIsReported(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s, _, restore := withBackup(t)
 	clitest.Must(t, os.Truncate(s.At("store.db"), 0))

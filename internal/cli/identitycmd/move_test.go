@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // twoRelays returns a pair, the URL of its relay, and that of a second relay with its
@@ -24,6 +25,7 @@ func handleAt(name, relay string) string {
 }
 
 func TestMove(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p, old, next, _ := twoRelays(t)
 	p.Must("--as", "alice", "send", handleAt("bob", old), "before")
@@ -49,6 +51,7 @@ func TestMove(t *testing.T) {
 }
 
 func TestMoveThatIsRefusedChangesNothing(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p, old, next, other := twoRelays(t)
 	other.Must("init", "--yes", "--relay", "dev", "--handle", "bob")
@@ -86,6 +89,7 @@ func TestMoveUpdatesTheConfiguration(t *testing.T) {
 }
 
 func TestRelayChangedInTheConfiguration(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p, _, next, _ := twoRelays(t)
 	alice := p.Must("identity", "show", "alice", "--jq", ".ace_id")
@@ -109,6 +113,7 @@ func TestRelayChangedInTheConfiguration(t *testing.T) {
 }
 
 func TestRelayOverrideDoesNotMove(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p, old, next, _ := twoRelays(t)
 	aliceSendsTo := func(relay string) {
@@ -138,6 +143,7 @@ func TestRelayOverrideDoesNotMove(t *testing.T) {
 
 // A permit refresh carries the descriptor, so the contact switches to the other relay.
 func TestReturnFromADisclosedOverride(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, refresh := range map[string]func(p *clitest.Pair) []string{
 		"by command": func(p *clitest.Pair) []string {
@@ -172,6 +178,7 @@ func TestMoveWhileListening(t *testing.T) {
 }
 
 func TestRelayWithAPathHasNoHandles(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p, address := clitest.NewPair(t), clitest.FreeAddress(t)
 	next := "http://" + address + "/ace"

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A key change voids the contacts' permits. They can send again without another command
 // by the owner.
 func TestKeyChangeSendsNewPermits(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, change := range []string{"delegate", "rotate", "recover"} {
 		t.Run(change, func(t *testing.T) {

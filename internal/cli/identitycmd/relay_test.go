@@ -6,9 +6,11 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestRelayAddListRemove(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p, home, second, _ := twoRelays(t)
 	relay := func(status int, want string, args ...string) {

@@ -7,9 +7,11 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestRestoreListsTheOutboxAndRetrySendsIt(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)

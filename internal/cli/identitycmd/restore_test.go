@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // appendEvent makes an identity of the stage sign one more event and publish it.
@@ -19,6 +20,7 @@ func appendEvent(s *clitest.Stage, name string) {
 // A backup that lacks an event known to the relay is refused. With --offline it is
 // restored, but cannot sign or use the relay (01#rotation-and-recovery).
 func TestRestoreBehindTheRelay(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)
@@ -89,6 +91,7 @@ func TestRestoreBehindTheHorizon(t *testing.T) {
 
 // A destroyed identity without later events can be restored under another name.
 func TestRestoreAfterDestroy(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.NewStage(t)

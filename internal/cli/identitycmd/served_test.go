@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A recovery on a new machine must list every setting that it does not restore.
@@ -49,6 +50,7 @@ func TestBareRecoveryListsOmittedSettings(t *testing.T) {
 // A peer that pinned a dropped key discards the automatic permit, so the plan must name
 // the command that issues another.
 func TestPermitAfterAFork(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	for name, command := range map[string]string{"folder": "permit renew", "bare": "connect"} {

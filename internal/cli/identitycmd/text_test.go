@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
@@ -87,6 +88,7 @@ func TestHintsKeepTheDataFolder(t *testing.T) {
 }
 
 func TestValuesAsPeopleTypeThem(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()

@@ -9,10 +9,12 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A running listener applies a changed configuration and ignores an invalid one.
 func TestListenFollowsConfig(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	file := p.Path("conf/ace/config.toml") // of the listener alone
@@ -56,6 +58,7 @@ func TestListenFollowsConfig(t *testing.T) {
 
 // Changed rules apply immediately and do not interrupt a running handler.
 func TestConfigChangeWhileAHandlerRuns(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	file := p.Path("conf/ace/config.toml")

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A listener warns that its signing key expires, and resumes after another process
 // creates a new one.
 func TestListenBehindTheEndOfTheKey(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("--as", "bob", "identity", "delegate", "--not-after", "10d")

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestNotifyAndEventsNameTheRoom(t *testing.T) {
@@ -24,6 +25,7 @@ func TestNotifyAndEventsNameTheRoom(t *testing.T) {
 }
 
 func TestMutedRoomNotifiesOnlyOfMentionsAndAnswers(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	address, shown := startDesktop(t)
 	p := clitest.NewRoom(t)

@@ -5,10 +5,12 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // --timeout also limits the wait for the passphrase source.
 func TestListenTimeoutWithoutAPassphrase(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := &clitest.Pair{Stage: clitest.NewStage(t)}
 	p.Must("init", "--yes", "--no-publish", "--relay", "https://relay.example", "--passphrase-file", p.Write("pass", "tuba yacht\n"))

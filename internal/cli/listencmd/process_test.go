@@ -30,6 +30,7 @@ import (
 
 // A second receiver fails and names the first. Other commands work concurrently.
 func TestListenersExcludeEachOther(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	l := p.Listen(nil, append([]string{"--exec"}, p.Script("cat >>log; echo >>log")...)...)
@@ -141,6 +142,7 @@ func gone(t *testing.T, log string) bool {
 
 // A misbehaving handler blocks neither the listener nor other senders.
 func TestBadCommands(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
@@ -270,6 +272,7 @@ func TestListenNotifiesTheServiceManager(t *testing.T) {
 
 // A listener whose output is blocked stops feeding the watchdog.
 func TestListenThatHangs(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	manager, told := serviceManager(t)
@@ -389,6 +392,7 @@ func TestPollThroughAProxy(t *testing.T) {
 
 // The unit runs the requested command, and systemd accepts it.
 func TestListenUnit(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--name", "ops", "--no-publish", "--relay", "https://relay.example")

@@ -14,11 +14,13 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A listener publishes and applies settings that another command changes.
 // Otherwise its upkeep would reopen a card that was closed.
 func TestListenFollowsSettings(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	l := p.Listen(nil)
@@ -43,6 +45,7 @@ func TestListenFollowsSettings(t *testing.T) {
 // A handler that changes its listener's settings can finish, and messages arrive
 // meanwhile.
 func TestHandlerChangesSettings(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	l := p.Listen(nil, append([]string{"--exec"}, p.Script(`ace card set --description "$(cat)" --no-publish >&2

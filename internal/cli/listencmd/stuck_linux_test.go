@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/sys/suspend"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (r *receivers) signalStop(p *process, s syscall.Signal) {
@@ -41,6 +42,7 @@ func TestSuspendedListenerYields(t *testing.T) {
 
 // SIGSTOP cannot be caught, so the other commands name the process.
 func TestStoppedReceiverIsNamed(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newReceivers(t)
 	follower := r.start(waitCommand)
@@ -70,6 +72,7 @@ func TestStoppedReceiverIsNamed(t *testing.T) {
 
 // A listener whose output is not read keeps receiving, and ends at the first SIGTERM.
 func TestBlockedListenerKeepsReceiving(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newReceivers(t)
 	unread, stdout, err := os.Pipe()
@@ -90,6 +93,7 @@ func TestBlockedListenerKeepsReceiving(t *testing.T) {
 }
 
 func TestListenerExitsAfterNewerMigration(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	r := newReceivers(t)
 	listener := r.start(listenCommand)

@@ -12,9 +12,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/testing/proxytest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestWebhookIgnoresRelayProxy(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	accept := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})

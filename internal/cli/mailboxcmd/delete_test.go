@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const day = 86400
 
 func TestDeleteAndEmptyTrash(t *testing.T) {
+	testsize.Long(t)
 	p, ids := inboxOfBob(t, "one", "two", "three", "four")
 	p.Says(apperr.ExitDeclined, "Permanently delete 1 message?", "trash", "delete", ids[0], ids[0])
 	if r := p.Try("trash", "delete", ids[0], "00000000", "--yes"); !strings.Contains(r.Err, "nothing was deleted") {
@@ -54,6 +56,7 @@ func TestReadOwnMessage(t *testing.T) {
 }
 
 func TestOutboxKeepFollowsInboxKeep(t *testing.T) {
+	testsize.Long(t)
 	p, _ := inboxOfBob(t, "old")
 	p.Env["ACE_AS"] = "alice"
 	p.Must("pull")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
@@ -42,6 +43,7 @@ func onTerminal(p *clitest.Pair, args ...string) clitest.Result {
 }
 
 func TestFiling(t *testing.T) {
+	testsize.Long(t)
 	p, ids := inboxOfBob(t, "one", "two", "three")
 	p.Must("archive", " "+strings.ToUpper(ids[0][:8])+"\r")
 	p.Must("trash", ids[1])
@@ -66,6 +68,7 @@ func TestFiling(t *testing.T) {
 }
 
 func TestSearchAndReply(t *testing.T) {
+	testsize.Long(t)
 	p, _ := inboxOfBob(t, "Release notes", "notes on the release\x1b[2J"+strings.Repeat(" 語", 80))
 	id := p.Must("--as", "alice", "send", p.Bob, "question", "--thread", "job-7", "--jq", ".message_id")
 	p.Must("pull")
@@ -107,6 +110,7 @@ func TestSearchAndReply(t *testing.T) {
 }
 
 func TestTypedFiltersAndOrdinaryText(t *testing.T) {
+	testsize.Long(t)
 	const text = "می\u200cخواهم 👩\u200d💻"
 	p, ids := inboxOfBob(t, text+"\r\nend")
 	for _, flags := range [][]string{{"--type", "text"}, {"--type", " TEXT\r", "--unread"}, {"--since", "2020-01-01"}, {"--since", "1600000000"}} {
@@ -138,6 +142,7 @@ func TestBareInboxMentionsTheTUI(t *testing.T) {
 
 // The first follower receives from the relay, and the second follows the store.
 func TestFollow(t *testing.T) {
+	testsize.Long(t)
 	p, _ := inboxOfBob(t, "old")
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()

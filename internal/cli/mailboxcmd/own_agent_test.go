@@ -6,9 +6,11 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestFromSelectsAnOwnAgent(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.BesideRelay(t)
 	ids := map[string]string{}

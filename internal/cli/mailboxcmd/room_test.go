@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestReadingARoom(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()

@@ -10,9 +10,11 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestOwnerLearnsWhenAnAgentsShellUndoesADecision(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	posts := make(chan string, 100)
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -63,6 +65,7 @@ func TestOwnerLearnsWhenAnAgentsShellUndoesADecision(t *testing.T) {
 }
 
 func TestAgentsRequestForAnEndedContactIsAudited(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Env["ACE_AS"] = "alice"
@@ -94,6 +97,7 @@ func TestDenyRuleAddedAfterAHoldAppliesAtTheApproval(t *testing.T) {
 }
 
 func TestRulesOfARoomAfterAPetnameAndAHold(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	p.Env["ACE_AS"] = "alice"

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/mcp"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // apiClient calls ace api serve, and checks each result against the OpenAPI document.
@@ -145,6 +146,7 @@ func conforms(t *testing.T, schema object, v any, at string) {
 func eventText(event object) any { return event["message"].(object)["body"].(object)["message"] }
 
 func TestAPITools(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice, bob := serveAPI(p, "alice"), serveAPI(p, "bob")
@@ -208,6 +210,7 @@ func TestAPIConcurrentSends(t *testing.T) {
 }
 
 func TestAPIEvents(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	const received = "message.received"
 	p := clitest.NewPair(t)
@@ -249,6 +252,7 @@ func TestAPIEvents(t *testing.T) {
 }
 
 func TestAPIFiles(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice, bob := serveAPI(p, "alice"), serveAPI(p, "bob")

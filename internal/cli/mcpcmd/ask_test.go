@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAskReturnsItsAnswer(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice := stdioAgent(p, "alice")
@@ -33,6 +35,7 @@ func TestToolListStaysSmall(t *testing.T) {
 }
 
 func TestEveryReplyNamesItsMessage(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice, bob := stdioAgent(p, "alice"), stdioAgent(p, "bob")

@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestFoldersOfARepositoryAgreeOnTheAgent(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("Git is not installed")
@@ -45,6 +47,7 @@ func TestFoldersOfARepositoryAgreeOnTheAgent(t *testing.T) {
 }
 
 func TestLargeSettingsFile(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.BesideRelay(t)
 	history := `{"history": [` + strings.Repeat(`{"display": "an earlier prompt"}, `, 60_000) + `{}]`

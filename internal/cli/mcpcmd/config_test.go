@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 type launch struct {
@@ -27,6 +28,7 @@ func launchIn(t *testing.T, text string) launch {
 // TestSettingsStartInReducedEnvironment runs the server with only the variables of its
 // settings. It ends with its input, after it has opened the keys and found the relay.
 func TestSettingsStartInReducedEnvironment(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()

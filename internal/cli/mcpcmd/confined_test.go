@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const unknownID = "0f0f0f0f-0f0f-4f0f-8f0f-0f0f0f0f0f0f"
@@ -293,6 +294,7 @@ func TestConfinedTokens(t *testing.T) {
 }
 
 func TestConfinedTokenDoesNotSeeTheOwnersRules(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Env["ACE_CONFIG"] = p.Write("policy.toml", `policy.rules = [{ do = "deny" }]`)
@@ -304,6 +306,7 @@ func TestConfinedTokenDoesNotSeeTheOwnersRules(t *testing.T) {
 }
 
 func TestConfinedTokenDoesNotReadUnapprovedMessages(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := newConversations(t)
 	const ok = http.StatusOK
@@ -332,6 +335,7 @@ func TestConfinedTokenDoesNotReadUnapprovedMessages(t *testing.T) {
 }
 
 func TestOwnersPostReachesAConfinedAgent(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := newConversations(t)
 	const ok = http.StatusOK

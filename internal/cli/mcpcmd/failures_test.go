@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestNextResultReportsAnExpiryOnce(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	id := p.Must("--as", "alice", "send", p.Bob, "late", "--expire", "1m", "--jq", ".message_id")
@@ -25,6 +27,7 @@ func TestNextResultReportsAnExpiryOnce(t *testing.T) {
 
 // A warning about a failure can quote the peer, which a notice must not.
 func TestWaitNewsOnlyCountsFailures(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("--as", "alice", "send", p.Bob, "late", "--expire", "1m")

@@ -8,9 +8,11 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestFilesStayInsideTheFolder(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	clitest.Must(t, os.MkdirAll(p.Path("shared/in"), 0o700))
@@ -48,6 +50,7 @@ func TestFilesStayInsideTheFolder(t *testing.T) {
 }
 
 func TestFilesNeedTheOwnersConsent(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	clitest.Must(t, os.Mkdir(p.Path("shared"), 0o700))

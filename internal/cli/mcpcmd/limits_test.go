@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestFilesOfExcessiveSizeOrNestingAreRefused(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	const large, deep = "larger than", "nested"

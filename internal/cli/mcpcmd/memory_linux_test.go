@@ -93,6 +93,7 @@ func TestMemoryIsBoundedWhileCallersStall(t *testing.T) {
 // Each of these messages reserves the whole budget, so one that kept its reservation
 // would block the next.
 func TestStdioReleasesReservations(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	c := startChannel(clitest.NewPair(t), "bob", "--channel")
 	large := strings.Repeat(",", 400_000)

@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Each send needs the whole budget for its work, and no receipt arrives.
 func TestWaitingCallsDoNotDelayOthers(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	c := startChannel(clitest.NewPair(t), "alice", "--channel")
 	for id, wait := range []int{55, 55, 0} {

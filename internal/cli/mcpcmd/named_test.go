@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // as runs a command as a named agent of an identity.
@@ -31,6 +32,7 @@ func answer(a agent, to reply, text string) {
 }
 
 func TestAnswerGoesToTheProcessThatAsked(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	asker, twin, other := stdioAgent(p, "alice", "--agent", "back"), stdioAgent(p, "alice", "--agent", "back"), stdioAgent(p, "alice", "--agent", "front")
@@ -54,6 +56,7 @@ func TestAnswerGoesToTheProcessThatAsked(t *testing.T) {
 }
 
 func TestMailForAStoppedAgentWaitsUntilItIsForgotten(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("--as", "bob", "token", "create", "t", "--agent", "Back")
@@ -81,6 +84,7 @@ func TestMailForAStoppedAgentWaitsUntilItIsForgotten(t *testing.T) {
 }
 
 func TestOwnAgentsAskEachOther(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	back, front := stdioAgent(p, "bob", "--agent", "back"), stdioAgent(p, "bob", "--agent", "front")
@@ -109,6 +113,7 @@ func TestOwnAgentsAskEachOther(t *testing.T) {
 }
 
 func TestHookTakesNoticesOnlyBesideAServer(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Send("urgent")
@@ -162,6 +167,7 @@ func TestConsumersShareJobs(t *testing.T) {
 }
 
 func TestNamedListenersRunEachJobOnceAndTakeOver(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	listen := func(name, script string) interface{ Signal(os.Signal) } {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestFollowUpGoesToTheAgentThatAnswered(t *testing.T) {
@@ -20,6 +21,7 @@ func TestFollowUpGoesToTheAgentThatAnswered(t *testing.T) {
 }
 
 func TestNameOfAWriterIsKnown(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	id := strings.TrimSpace(as(p, "alice", "deploy", "send", p.Bob, "may I?", "--jq", ".message_id").Out)

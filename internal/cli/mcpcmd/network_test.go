@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestDiscoverAndLookupFitTheirSize(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	const cards, maxBytes = 3, 2048
 	p := clitest.NewPair(t)

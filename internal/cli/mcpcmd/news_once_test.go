@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // wantWoken checks whether ace wait news has a notice for bob at once.
@@ -35,6 +36,7 @@ func ageLeases(p *clitest.Pair, d time.Duration) {
 }
 
 func TestShellLoopsShareAMessage(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	a, b := []string{"--agent", "a"}, []string{"--agent", "b"}
@@ -77,6 +79,7 @@ type failingOutput struct{ err error }
 func (w failingOutput) Write([]byte) (int, error) { return 0, w.err }
 
 func TestUnwrittenOutputMarksNothing(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	id := p.Send("hello")
@@ -122,6 +125,7 @@ func TestTrashedMessageWakesNobody(t *testing.T) {
 }
 
 func TestDecisionAboutAPostIsOneEvent(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	ask := p.Write("ask.toml", "policy.rules = [{ do = \"ask\" }]\n")
@@ -148,6 +152,7 @@ func TestDecisionAboutAPostIsOneEvent(t *testing.T) {
 
 // The copies of a post are approved one after another, and a reader can run between them.
 func TestApprovalOfAPostIsAnnouncedAtItsFirstCopy(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	ask := p.Write("ask.toml", "policy.rules = [{ do = \"ask\" }]\n")

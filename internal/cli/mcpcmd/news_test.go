@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // newsOf returns the counts that ace wait news has for bob at once, or "none".
@@ -24,6 +25,7 @@ func newsOf(p *clitest.Pair, cursor string) string {
 }
 
 func TestWaitNewsAnnouncesEachEventOnce(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice := p.Must("--as", "alice", "identity", "show", "--jq", ".ace_id")
@@ -97,6 +99,7 @@ func TestWatcherExitsWithItsReader(t *testing.T) {
 
 // The answering handler of the manual runs on both sides.
 func TestAnsweringHandlersAreReportedAndLimited(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)
@@ -128,6 +131,7 @@ func TestAnsweringHandlersAreReportedAndLimited(t *testing.T) {
 }
 
 func TestBudgetLimits(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("init", "--yes", "--name", "carol", "--relay", "dev", "--handle", "carol", "--contact", "open", "--accept", "text")
@@ -162,6 +166,7 @@ func TestBudgetLimits(t *testing.T) {
 }
 
 func TestOwnerEditsAndExplains(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("config", "set", "policy.rules", `[{by = "automatic", do = "ask"}]`)
@@ -197,6 +202,7 @@ func TestOwnerEditsAndExplains(t *testing.T) {
 }
 
 func TestAgentNamesAndAnswersPeers(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("--as", "alice", "card", "set", "--handle", "alice", "--yes", "--confirm", "alice")

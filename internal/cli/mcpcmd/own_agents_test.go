@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestOwnAgentIsShownAndSelectedByName(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	web, api, db := stdioAgent(p, "alice", "--agent", "web"), stdioAgent(p, "alice", "--agent", "api"), stdioAgent(p, "alice", "--agent", "db")
@@ -80,6 +82,7 @@ func converse(p *clitest.Pair, as, to, opening string) (warned, reported bool) {
 }
 
 func TestLoopBetweenOwnAgentsIsReported(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	for _, c := range [][3]string{{"alice", "+web", "hello"}, {"bob", "team", "@bob+web hello"}} {
@@ -90,6 +93,7 @@ func TestLoopBetweenOwnAgentsIsReported(t *testing.T) {
 }
 
 func TestEveryMentionedAgentIsWoken(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	web, api := stdioAgent(p, "bob", "--agent", "web"), stdioAgent(p, "bob", "--agent", "api")

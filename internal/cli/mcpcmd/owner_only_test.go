@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // heldFor queues a message as a sender, and returns its ID.
@@ -22,6 +23,7 @@ func heldFor(p *clitest.Pair, sender string) string {
 }
 
 func TestOnlyTheOwnerChangesAGuard(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	const rules = `policy = { secrets = "ask", rules = [{ direction = "out", do = "ask" }] }`

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // party is an agent with its own and its peer's ACE ID.
@@ -58,6 +59,7 @@ func (p party) ambiguous(message object, want ...string) {
 func price(amount string) object { return object{"price": amount, "currency": "USD"} }
 
 func TestAgentAgreesOnlyToTermsThatItNames(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	_, alice, bob := parties(t, "commerce", nil)
 	alice.deliver("t", "rfq", object{"need": "a logo"})
@@ -86,6 +88,7 @@ func TestAgentAgreesOnlyToTermsThatItNames(t *testing.T) {
 }
 
 func TestOwnerSeesTheTermsOfASendOrApproval(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p, alice, bob := parties(t, "commerce", nil)
 	alice.deliver("t", "rfq", object{"need": "a logo"})
@@ -141,6 +144,7 @@ func TestPromptBindsToTheTermsThatItShows(t *testing.T) {
 }
 
 func TestAgentNamesOneOfSeveralProposals(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	_, alice, bob := parties(t, "task", nil)
 	bob.deliver("t", "task.invite", object{"title": "review", "terms": "Monday"})
@@ -151,6 +155,7 @@ func TestAgentNamesOneOfSeveralProposals(t *testing.T) {
 }
 
 func TestWithheldMessagesReachNoTool(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	var policy string
 	p, alice, bob := parties(t, "commerce", func(p *clitest.Pair) []string {
@@ -198,6 +203,7 @@ func TestWithheldMessagesReachNoTool(t *testing.T) {
 }
 
 func TestAgentCannotUndoARevokeOrABlock(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice := stdioAgent(p, "alice")

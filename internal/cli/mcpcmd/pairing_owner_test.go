@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAgentDoesNotEndTheOwnersConfirmLink(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("--as", "carol", "join", p.Must("--as", "alice", "pair", "carol", "--confirm", "--no-wait"), "--yes", "--no-wait")

@@ -11,11 +11,13 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/feature/handler"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func githubToken() string { return "ghp_" + strings.Repeat("aB3dE6gH9", 4) }
 
 func TestEveryPathPassesThePolicyForSecrets(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	secret := "the token is\n" + githubToken()

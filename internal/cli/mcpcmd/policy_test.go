@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const (
@@ -26,6 +27,7 @@ func savePolicy(p *clitest.Pair, text string) {
 // TestEveryPathPassesThePolicy tries each way to put content on the wire, under each
 // reason to stop it.
 func TestEveryPathPassesThePolicy(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("init", "--yes", "--name", "carol", "--relay", "dev")
@@ -130,6 +132,7 @@ func (r *savingReader) Read(p []byte) (int, error) {
 }
 
 func TestRuleSavedDuringAnUploadApplies(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	savePolicy(p, "")

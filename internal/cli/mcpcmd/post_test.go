@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestToolsPostToARoom(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	p.Must("config", "set", "policy.budget.per_hour", "3")
@@ -31,6 +33,7 @@ func TestToolsPostToARoom(t *testing.T) {
 }
 
 func TestToolsShowAndTakeThePostID(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	alice, bob := stdioAgent(p, "alice"), stdioAgent(p, "bob")

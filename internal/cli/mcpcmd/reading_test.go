@@ -11,6 +11,7 @@ import (
 )
 
 func TestConversationSearchAndNames(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p, alice, bob := parties(t, "commerce", nil)
 	handle := p.Must("--as", "bob", "identity", "show", "--jq", ".handle")
@@ -97,6 +98,7 @@ func TestResultsAreLimitedAfterEscaping(t *testing.T) {
 }
 
 func TestArgumentsMayArriveAsJSONText(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice, bob := stdioAgent(p, "alice"), stdioAgent(p, "bob")

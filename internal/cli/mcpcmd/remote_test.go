@@ -20,6 +20,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/mcp"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // startAPI starts alice's API, and returns a client with a new token and a function that stops it.
@@ -48,6 +49,7 @@ func awaitQuestion(p *clitest.Pair, text string) (id string) {
 }
 
 func TestPublicURLAdmitsOnlyItsHost(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	local, _ := startAPI(p)
@@ -76,6 +78,7 @@ func TestPublicURLAdmitsOnlyItsHost(t *testing.T) {
 }
 
 func TestAnswerOutlivesACallerThatGaveUp(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	url, _ := startAPI(p)
@@ -115,6 +118,7 @@ func TestAnswerOutlivesACallerThatGaveUp(t *testing.T) {
 }
 
 func TestAnswerBehindAProxyNeedsAnAck(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	url, _ := startAPI(p, "--public-url", "https://ann.example")
@@ -161,6 +165,7 @@ func confirmNotice(c apiClient, id any) {
 }
 
 func TestRemoteHookWakesTheWindowThatAsked(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	url, stop := startAPI(p)
@@ -188,6 +193,7 @@ func TestRemoteHookWakesTheWindowThatAsked(t *testing.T) {
 }
 
 func TestRemoteHookTrustsTheConfiguredAuthority(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	address, _ := startAPI(p)
@@ -223,6 +229,7 @@ func TestUnconfirmedNoticeIsOfferedAgain(t *testing.T) {
 }
 
 func TestUploadInParts(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice, bob := serveAPI(p, "alice"), serveAPI(p, "bob")

@@ -10,9 +10,11 @@ import (
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestToolsIssueAndWithdrawRegistrationCodes(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := &clitest.Pair{Stage: clitest.NewStage(t)}
 	p.Env["ACE_RELAY_DATA"] = filepath.Join(p.Dir, "relay")

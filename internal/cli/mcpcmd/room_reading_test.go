@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAgentAndHandlerReadARoom(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	for _, line := range []string{"alice room create team", "alice room invite team " + p.Bob, "bob room accept team", "alice pull", "bob pull", "alice pull"} {

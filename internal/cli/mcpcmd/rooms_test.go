@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAgentsInARoom(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice, limited := stdioAgent(p, "alice", "--allow-admission"), stdioAgent(p, "bob")
@@ -52,6 +54,7 @@ func TestOwnAgentsNameWhatTheyAnswer(t *testing.T) {
 }
 
 func TestLoopInARoomIsReported(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice, bob := stdioAgent(p, "alice", "--allow-admission"), stdioAgent(p, "bob", "--allow-admission")

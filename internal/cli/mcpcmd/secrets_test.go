@@ -140,6 +140,7 @@ func TestOwnerConfirmsASecret(t *testing.T) {
 }
 
 func TestFolderLeavesSecretsOut(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	secrets := writeSecrets(t, p)

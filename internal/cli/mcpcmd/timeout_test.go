@@ -15,9 +15,11 @@ import (
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAResultHasItsNamesAfterARelayHasUsedUpTheTimeout(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for tool, arguments := range map[string]object{
 		"ace_send": textTo("team", "hello"),

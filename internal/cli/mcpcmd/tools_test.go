@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/mcp"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestMessageAndReceipt(t *testing.T) {
@@ -37,6 +38,7 @@ func TestMessageAndReceipt(t *testing.T) {
 }
 
 func TestPagesAndLongBodiesWhileAListenerRuns(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	listener := p.Listen(nil)
@@ -127,6 +129,7 @@ func TestChangedPolicyAppliesToTheNextSend(t *testing.T) {
 }
 
 func TestNetworkActions(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("init", "--yes", "--name", "carol", "--relay", "dev", "--contact", "open")
@@ -165,6 +168,7 @@ func TestNetworkActions(t *testing.T) {
 }
 
 func TestBadArgumentsChangeNothing(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice := stdioAgent(p, "alice")

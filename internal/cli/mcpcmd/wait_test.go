@@ -13,6 +13,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // during starts a waiting call, calls cause, and returns the call's result.
@@ -33,6 +34,7 @@ func (a agent) during(tool string, args object, cause func()) reply {
 }
 
 func TestWaits(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Must("init", "--yes", "--name", "carol", "--relay", "dev", "--contact", "open")
@@ -144,6 +146,7 @@ func (c channelClient) next(want ...string) (r reply) {
 }
 
 func TestChannelWakesTheAgent(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Send("early")

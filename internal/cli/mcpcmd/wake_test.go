@@ -18,6 +18,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // filesIn returns the content of the files below a folder, without white space.
@@ -33,6 +34,7 @@ func filesIn(t *testing.T, dir string) map[string]string {
 }
 
 func TestRemoveUndoesWake(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.BesideRelay(t)
 	const hooks = `{"hooks": {"Stop": [{"hooks": [{"command": "mine"}]}], "PostToolUse": [{"hooks": [{"command": "mine"}]}]} // my hooks` + "\n}"
@@ -118,6 +120,7 @@ func deliverToBob(p *clitest.Pair) {
 }
 
 func TestClaudeHookWakesOnlyForNews(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	hook := installedHook(p, "claude-code", ".mcp.json", ".claude/settings.local.json", "Stop")
@@ -161,6 +164,7 @@ func TestBusyHookAddsContextOnce(t *testing.T) {
 }
 
 func TestCodexHookStartsATurn(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	home, err := os.MkdirTemp("", "codex") // the path of a socket is short

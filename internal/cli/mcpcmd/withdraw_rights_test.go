@@ -3,9 +3,12 @@ package mcpcmd_test
 import (
 	"net/http"
 	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestTokenWithoutAnAgentWithdrawsOnlyItsOwnPosts(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := newConversations(t)
 	author, other := s.confinedTo(t, "team", "team"), s.confinedTo(t, "team", "team", "--scope", "send")

@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAgentsWithdrawTheirPostsAndReadSharedOnes(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	alice, bob := stdioAgent(p, "alice", "--allow-admission"), stdioAgent(p, "bob", "--allow-admission")
@@ -41,6 +43,7 @@ func TestAgentsWithdrawTheirPostsAndReadSharedOnes(t *testing.T) {
 }
 
 func TestAnUnconfirmedWithdrawalNamesItsMemberAndPost(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	p.Must("identity", "use", "alice")

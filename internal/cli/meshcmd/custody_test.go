@@ -52,6 +52,7 @@ func withAndWithoutNode(t *testing.T, test func(d *device, records []string)) {
 func (d *device) idOf(name string) string { return d.query("identity show "+name, ".ace_id") }
 
 func TestInspect(t *testing.T) {
+	testsize.Long(t)
 	withAndWithoutNode(t, func(d *device, records []string) {
 		d.Says(0, "3 of 512 packets", "custody", "status")
 		d.Says(0, "on, 3 packets", "status", "--offline")
@@ -92,6 +93,7 @@ func TestErase(t *testing.T) {
 }
 
 func TestBlockErasesTheDepositorsPackets(t *testing.T) {
+	testsize.Long(t)
 	withAndWithoutNode(t, func(d *device, records []string) {
 		bob := d.idOf("bob")
 		d.Says(4, "erases 2 packets that it has left in custody", "contact", "block", bob)
@@ -128,6 +130,7 @@ func (d *device) hasNoStore() {
 }
 
 func TestDisablingErases(t *testing.T) {
+	testsize.Long(t)
 	withAndWithoutNode(t, func(d *device, _ []string) {
 		d.Says(4, "erase 3 packets", "custody", "config", "set", "enabled=false")
 		d.has("custody status", ".enabled and .held.entries == 3")
@@ -151,6 +154,7 @@ hold_ms = 0
 }
 
 func TestDisablingWorksWithInvalidConfiguration(t *testing.T) {
+	testsize.Long(t)
 	withAndWithoutNode(t, func(d *device, _ []string) {
 		d.breakConfiguration()
 		d.Says(0, "mesh.fanout: 99", "custody", "status")
@@ -182,6 +186,7 @@ func TestNodeWithoutAddressWarns(t *testing.T) {
 }
 
 func TestSendReportsMeshOptions(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	n := newNetwork(t)
 	alice, bob := n.custodian(), n.device()
@@ -205,6 +210,7 @@ func TestSendReportsMeshOptions(t *testing.T) {
 }
 
 func TestEveryWayToStopCustodyErases(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, stop := range map[string]func(*device){
 		"config set":       func(d *device) { d.Must("config", "set", "identities.default.custody.enabled", "false") },
@@ -241,6 +247,7 @@ func TestExpiredPacketsWithoutNode(t *testing.T) {
 }
 
 func TestStatusAndEraseNeedNoPassphrase(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	d := newCustodian(t)
 	d.Deposit("default", "alice", absent)
@@ -350,6 +357,7 @@ func TestOneNodePerIdentity(t *testing.T) {
 }
 
 func TestLinkOverUnixSocketAndBlock(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	n := newNetwork(t)
 	alice, bob := n.device(), n.device()
@@ -369,6 +377,7 @@ func TestLinkOverUnixSocketAndBlock(t *testing.T) {
 }
 
 func TestNewSigningKeyReachesNeighbourWithoutRelay(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	n := newNetwork(t)
 	alice, bob := n.device(), n.device()

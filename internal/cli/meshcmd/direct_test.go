@@ -38,6 +38,7 @@ func TestInvitationOverALinkWhileTheRelayIsDown(t *testing.T) {
 }
 
 func TestRelinkedRecipientGetsPendingMessages(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	n := newNetwork(t)
 	alice, bob := n.device(), n.device()

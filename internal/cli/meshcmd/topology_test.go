@@ -153,6 +153,7 @@ func TestStarKeepsOneCopyAtEachLeaf(t *testing.T) {
 }
 
 func TestQueuedMessageIsOfferedWhenALinkComesUp(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	n := newNetwork(t)
 	alice, bob := n.device(), n.device()
@@ -168,6 +169,7 @@ func TestQueuedMessageIsOfferedWhenALinkComesUp(t *testing.T) {
 
 // The custodian is never linked to both at once, and all three run ace listen.
 func TestMessagePassesThroughCustodian(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	n := newNetwork(t)
 	alice, carol, bob := n.device(), n.custodian(), n.device()

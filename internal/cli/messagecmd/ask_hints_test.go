@@ -8,9 +8,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAskSaysHowToGoOn(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	env := []string{"ACE_CONFIG=" + p.Write("ask.toml", `policy.secrets = "ask"`), "ACE_SENDER=agent", "ACE_HOME=" + p.Path(".local/share/ace")}
@@ -33,6 +35,7 @@ func TestAskSaysHowToGoOn(t *testing.T) {
 }
 
 func TestOnlyALoopOfOwnAgentsIsReported(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		round []string // of "AUTHOR ask RECIPIENT", and of "AUTHOR reply" to the latest message

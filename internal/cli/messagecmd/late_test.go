@@ -6,9 +6,11 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestFollowUpTakesOnlyItsOwnAnswer(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	first, firstID, thread := askBob(p, "green?")
@@ -23,6 +25,7 @@ func TestFollowUpTakesOnlyItsOwnAnswer(t *testing.T) {
 }
 
 func TestOwnerDecidesAfterTheApprovalPeriod(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	p.Env["ACE_AS"] = "bob"

@@ -6,11 +6,13 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // ace maintain warns of a signing key that expires soon. It fails once the key has
 // expired, even if nothing needs publishing.
 func TestMaintainAfterKeyExpiry(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	p := clitest.NewPair(t)

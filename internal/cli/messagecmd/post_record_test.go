@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // outputOf returns a function that checks what a command prints for an identity.
@@ -19,6 +20,7 @@ func outputOf(p *clitest.Pair, name string) func(want string, args ...string) {
 }
 
 func TestPostIDIsTheSameEverywhere(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	alice, bob, eve := outputOf(p, "alice"), outputOf(p, "bob"), outputOf(p, "eve")
@@ -56,6 +58,7 @@ func TestPostIDIsTheSameEverywhere(t *testing.T) {
 }
 
 func TestRuleForOneMemberHoldsTheWholePost(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	alice := outputOf(p, "alice")
@@ -80,6 +83,7 @@ func TestRuleForOneMemberHoldsTheWholePost(t *testing.T) {
 }
 
 func TestErasingAllRecipientsKeepsOwnPosts(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	alice := outputOf(p, "alice")

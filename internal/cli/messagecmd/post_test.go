@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // textsOf pulls, and returns the texts and file names that an identity has received.
@@ -18,6 +19,7 @@ func textsOf(p *clitest.Pair, name string) string {
 }
 
 func TestPostInEveryCommand(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	alice := func(args ...string) []string { return append([]string{"--as", "alice"}, args...) }
@@ -64,6 +66,7 @@ func TestPostInEveryCommand(t *testing.T) {
 }
 
 func TestPostSharesRequests(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t, "dan", "fay", "gus")
 	p.Must("--as", "alice", "send", "team", "the first command also runs the upkeep")
@@ -91,6 +94,7 @@ func TestPostSharesRequests(t *testing.T) {
 }
 
 func TestAskARoom(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	p.Listen(nil, append([]string{"--exec"}, p.Script(`ace reply "$ACE_MESSAGE_ID" "re: $(cat)"`)...)...)

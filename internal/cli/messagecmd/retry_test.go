@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // unresponsiveRelay returns the URL of a socket that accepts connections and never responds.
@@ -23,6 +24,7 @@ func unresponsiveRelay(t *testing.T) string {
 // An unresponsive home relay must not use up --timeout before messages for other
 // relays are retried.
 func TestUnresponsiveHomeRelayDoesNotBlockRetries(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, verb := range []string{"pull", "maintain"} {
 		t.Run(verb, func(t *testing.T) {

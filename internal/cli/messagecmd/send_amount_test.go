@@ -6,10 +6,12 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A price that is not a decimal string causes a warning.
 func TestSendWarnsOfNonDecimalAmounts(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
 	s := clitest.BesideRelay(t)

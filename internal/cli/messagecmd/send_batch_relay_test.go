@@ -91,6 +91,7 @@ func TestRecipientsAtOneRelayShareRequests(t *testing.T) {
 }
 
 func TestUnresponsiveRelayDoesNotBlockOtherLines(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p, forBob := faultyRelay(t)
 	posted := make(chan struct{})

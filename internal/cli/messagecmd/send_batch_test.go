@@ -227,6 +227,7 @@ func TestBatchWaitTimesOut(t *testing.T) {
 }
 
 func TestRunningBatchFollowsKeysAndPolicy(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := batchPair(t)
 	rules := p.Write("rules.toml", "")

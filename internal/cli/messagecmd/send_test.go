@@ -7,9 +7,11 @@ import (
 
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestStateAfterWaitIsTextWithAWarning(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := batchPair(t)
 	p.Listen(nil)
@@ -19,6 +21,7 @@ func TestStateAfterWaitIsTextWithAWarning(t *testing.T) {
 }
 
 func TestSendWithoutAPermitNamesTheNextStep(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := batchPair(t)
 	p.Must("init", "--yes", "--name", "carol", "--relay", "dev")

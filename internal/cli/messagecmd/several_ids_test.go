@@ -14,6 +14,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // addStalledContact gives alice a contact whose relay does not respond to packets.
@@ -69,6 +70,7 @@ func withStalledContact(t *testing.T, config, verb string) (status int, results 
 }
 
 func TestApproveOfSeveralIDsPassesAnUnresponsiveRelay(t *testing.T) {
+	testsize.Long(t)
 	status, results := withStalledContact(t, "[[policy.rules]]\ntype = \"ace:text:1\"\ndo = \"ask\"\n", "approve")
 	if status == apperr.ExitOK || results != "00000000 queued relayed" {
 		t.Errorf("status %d: %s", status, results)
@@ -83,6 +85,7 @@ func TestRetryOfSeveralIDsPassesAnUnresponsiveRelay(t *testing.T) {
 }
 
 func TestRetryOfSeveralIDsKeepsTheirOrder(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewRoom(t)
 	var ids []string

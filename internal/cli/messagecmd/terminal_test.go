@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
@@ -29,6 +30,7 @@ func trade(t *testing.T) (p *clitest.Pair, thread string) {
 }
 
 func TestTerminalOutput(t *testing.T) {
+	testsize.Long(t)
 	clitest.SkipUnderRace(t)
 	t.Parallel()
 	p, thread := trade(t)
@@ -65,6 +67,7 @@ func TestTerminalOutput(t *testing.T) {
 }
 
 func TestTypedForms(t *testing.T) {
+	testsize.Long(t)
 	clitest.SkipUnderRace(t)
 	t.Parallel()
 	p, thread := trade(t)

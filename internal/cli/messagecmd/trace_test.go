@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A handler's final failure stays in the timeline after its attempts are deleted.
 func TestTraceOfAMessageGivenUp(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	id := p.FailHandler("1")

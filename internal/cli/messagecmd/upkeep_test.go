@@ -42,6 +42,7 @@ func TestUpkeepFetchesReceiptsBeforeItRetries(t *testing.T) {
 }
 
 func TestSendWarnsOfOverdueUpkeepAtASilentHomeRelay(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // the system accepts connections, and nothing reads them

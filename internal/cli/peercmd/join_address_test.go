@@ -6,9 +6,11 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestKnownKeyAtNewAddressOffersTheMove(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	operator, before := clitest.NewStage(t), clitest.FreeAddress(t)
 	stop := serve(operator, "--self-signed", before, "--registration", "closed")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // inviter is ann, who makes links for the other identities of a stage.
@@ -40,6 +41,7 @@ func (s inviter) reaches(petname, who string) {
 }
 
 func TestLinkDoesNotRenameAContactWithoutADecision(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		flags, decide []string
@@ -72,6 +74,7 @@ func TestLinkDoesNotRenameAContactWithoutADecision(t *testing.T) {
 }
 
 func TestConfirmLinkNamesNobodyBeforeTheDecision(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, known := range []bool{false, true} {
 		s := newInviter(t, "bob")
@@ -87,6 +90,7 @@ func TestConfirmLinkNamesNobodyBeforeTheDecision(t *testing.T) {
 }
 
 func TestPairAgainAfterFriendReinstalled(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := newInviter(t, "old", "new")
 	s.joinedBy("old", s.link("bob"))
@@ -103,6 +107,7 @@ func TestPairAgainAfterFriendReinstalled(t *testing.T) {
 }
 
 func TestLinkForTheNameOfARevokedPeerAsksLater(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := newInviter(t, "eve", "bob")
 	s.joinedBy("eve", s.link("bob"))
@@ -115,6 +120,7 @@ func TestLinkForTheNameOfARevokedPeerAsksLater(t *testing.T) {
 }
 
 func TestManualsStepsForAStolenLink(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	manual, err := os.ReadFile("../../../docs/pairing.md")
 	clitest.Must(t, err)
@@ -133,6 +139,7 @@ func TestManualsStepsForAStolenLink(t *testing.T) {
 }
 
 func TestJoinMovesANameOnlyWhenAsked(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := newInviter(t, "old", "new")
 	s.joinedBy("old", s.link("bob"))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // people returns a stage with a development relay and identities that are closed.
@@ -40,6 +41,7 @@ func serve(operator *clitest.Stage, args ...string) (stop func()) {
 }
 
 func TestPairWithoutWaiting(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := people(t, "ann", "bob")
 	made := s.Must("--as", "ann", "pair", "bob", "--no-wait", "--json")
@@ -90,6 +92,7 @@ func TestBadLinkNamesItsCauseAndCreatesNothing(t *testing.T) {
 }
 
 func TestSelfSignedRelayIsTrustedByItsKeyAlone(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	operator, ann, bob, address := clitest.NewStage(t), clitest.NewStage(t), clitest.NewStage(t), clitest.FreeAddress(t)
 	url := "https://" + address
@@ -134,6 +137,7 @@ func TestLinkWithSpentCode(t *testing.T) {
 }
 
 func TestJoinFromSelfSignedRelay(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	member := func() (s *clitest.Stage, url string) {
 		operator, address := clitest.NewStage(t), clitest.FreeAddress(t)

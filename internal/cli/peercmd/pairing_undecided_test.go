@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestJoinMovesANameOnlyWhenItSucceeds(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for outcome, holder := range map[string]string{"reject": "old", "cancel": "old", "accept": "new"} {
 		t.Run(outcome, func(t *testing.T) {
@@ -31,6 +33,7 @@ func TestJoinMovesANameOnlyWhenItSucceeds(t *testing.T) {
 }
 
 func TestJoinRenamesAContactWhenItSucceeds(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := newInviter(t, "bob")
 	s.joinedBy("bob", s.link("bob"))
@@ -42,6 +45,7 @@ func TestJoinRenamesAContactWhenItSucceeds(t *testing.T) {
 }
 
 func TestNameOfAnUnusedLinkHasOneHint(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := newInviter(t, "old")
 	s.joinedBy("old", s.link("bob"))
@@ -55,6 +59,7 @@ func TestNameOfAnUnusedLinkHasOneHint(t *testing.T) {
 }
 
 func TestCancelOfAUsedLinkNamesTheSteps(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := newInviter(t, "eve")
 	s.joinedBy("eve", s.link("bob"))

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestFailingCommandsNameTheMove(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	operator, ann, bob := clitest.NewStage(t), clitest.NewStage(t), clitest.NewStage(t)
 	data, before := filepath.Join(operator.Dir, "relay"), clitest.FreeAddress(t)

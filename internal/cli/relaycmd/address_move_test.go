@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestMembersFollowRelayToNewAddress(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, name := range []string{"the old address is gone", "the old address still answers"} {
 		t.Run(name, func(t *testing.T) {

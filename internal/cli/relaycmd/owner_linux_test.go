@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // The relay runs as a service user. As under systemd's DynamicUser, only root can reach
 // its data from outside, and the operator's folder is closed to the relay.
 func TestRootBacksUpAndRestoresAServiceUsersRelay(t *testing.T) {
+	testsize.Long(t)
 	if os.Geteuid() != 0 {
 		t.Skip("needs root")
 	}

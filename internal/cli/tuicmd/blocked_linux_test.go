@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // pauseOutput makes the program's writes block, as flow control does.
@@ -25,6 +26,7 @@ func (p *ptyProcess) pauseOutput() {
 }
 
 func TestBlockedTerminalStopsNeitherReceivingNorSIGTERM(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for flag, ready := range map[string]string{"--linear=false": "● live", "--linear": "linear mode"} {
 		t.Run(flag, func(t *testing.T) {
@@ -53,6 +55,7 @@ func TestBlockedTerminalStopsNeitherReceivingNorSIGTERM(t *testing.T) {
 // Before it stops, the TUI waits for a write to the store. It must not take the terminal
 // back meanwhile.
 func TestSlowSuspendLeavesTheTerminalToTheShell(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Send("hello")

@@ -5,9 +5,11 @@ import (
 
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestFailuresStayUntilOpenedAndExpiredMessageIsRetried(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Must("--as", "alice", "contact", "name", s.Bob, "bob")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/sys/unlock"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // find waits for a pattern in the output since the last keys and returns its match.
@@ -77,6 +78,7 @@ func (p *ptyProcess) withoutEcho() *ptyProcess {
 }
 
 func TestPasteALinkAndConfirmItsHolder(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	ann := startInPTY(t, environment(s.Dir), "ace", "--as", "alice", "pair", "carol", "--confirm")
@@ -88,6 +90,7 @@ func TestPasteALinkAndConfirmItsHolder(t *testing.T) {
 }
 
 func TestPasteAnInvitation(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Must("init", "--yes", "--name", "carol", "--relay", "dev")

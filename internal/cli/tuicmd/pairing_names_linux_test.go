@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestTerminalAsksBeforeANameMoves(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Must("--as", "alice", "contact", "name", s.Bob, "bob")
@@ -18,6 +20,7 @@ func TestTerminalAsksBeforeANameMoves(t *testing.T) {
 }
 
 func TestTUIAsksBeforeANameMoves(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Must("--as", "alice", "contact", "name", s.Bob, "bob")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func pastedKeys(text string) string { return "\x1b[200~" + text + "\x1b[201~" }
@@ -18,6 +19,7 @@ func unregistered(t *testing.T, initFlags ...string) (*clitest.Stage, *ptyProces
 }
 
 func TestJoinRegisters(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, name := range []string{"no relay", "refused"} {
 		t.Run(name, func(t *testing.T) {

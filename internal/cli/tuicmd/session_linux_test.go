@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/sys/unlock"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 const (
@@ -31,6 +32,7 @@ func lines(n int) string {
 }
 
 func TestEditorTextSurvivesAClosedTerminal(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Send("hello")
@@ -50,6 +52,7 @@ func TestEditorTextSurvivesAClosedTerminal(t *testing.T) {
 }
 
 func TestLongPasteLandsAtTheCursor(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Send("hello")
@@ -61,6 +64,7 @@ func TestLongPasteLandsAtTheCursor(t *testing.T) {
 }
 
 func TestTerminalCursorFollowsTyping(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Send("hello")
@@ -78,6 +82,7 @@ func TestSuspendWithoutJobControl(t *testing.T) {
 }
 
 func TestMouseWorksAfterSuspendAndWhileWriting(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Send(lines(100))
@@ -96,6 +101,7 @@ func TestMouseWorksAfterSuspendAndWhileWriting(t *testing.T) {
 }
 
 func TestPagerGetsTheMessage(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Send("hello \x1b]0;title\a")
@@ -104,6 +110,7 @@ func TestPagerGetsTheMessage(t *testing.T) {
 }
 
 func TestNamesOnScreenWorkAsInputAndThreadsShowTheTurn(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()
@@ -145,6 +152,7 @@ func TestFirstRunAtAPrivateRelay(t *testing.T) {
 }
 
 func TestFirstRunCreatesTheIdentity(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()

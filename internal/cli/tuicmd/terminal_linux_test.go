@@ -31,6 +31,7 @@ func TestCommandsDoNotQueryTheTerminal(t *testing.T) {
 }
 
 func TestAcceptReceiveReplyDelivered(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()
@@ -59,6 +60,7 @@ func TestAcceptReceiveReplyDelivered(t *testing.T) {
 }
 
 func TestPastedDraftSurvivesKill(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Send("hello")
@@ -97,6 +99,7 @@ func TestSignalsRestoreTheTerminal(t *testing.T) {
 }
 
 func TestInterruptInTheEditorLeavesTheTUIOpen(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewPair(t)
 	s.Send("hello")
@@ -119,6 +122,7 @@ func TestConfiguredKeysAndASCII(t *testing.T) {
 
 // A passphrase command such as gpg may need the terminal before the TUI takes it.
 func TestPassphraseCommandCanPrompt(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Relay()
