@@ -153,13 +153,10 @@ func crowded(tx *store.Tx, peers, messages int, delegation string, now int64) er
 	return nil
 }
 
-// due makes n contacts and n sent messages such that their time is over.
+// due adds n pending contacts that have expired.
 func due(tx *store.Tx, n int, now int64) error {
 	for i := range n {
 		if err := tx.SetContact(store.Contact{Peer: sender(1<<30 + i), State: "pending", Since: 1, ExpiresAt: now - 1}); err != nil {
-			return err
-		}
-		if err := tx.AddOutbox(store.OutboxEntry{MessageID: fmt.Sprint("due", i), Peer: sender(0), Content: []byte("{}"), Type: "t", State: store.Delivered, SettledAt: 1}); err != nil {
 			return err
 		}
 	}
@@ -193,7 +190,7 @@ func BenchmarkUpkeep(b *testing.B) {
 			for b.Loop() {
 				var took [2]time.Duration
 				for i, e := range endpoints {
-					must(b, stores[i].Update(b.Context(), func(tx *store.Tx) error { return due(tx, rows/2, now) }))
+					must(b, stores[i].Update(b.Context(), func(tx *store.Tx) error { return due(tx, rows, now) }))
 					took[i] = processor(b, func() {
 						report, err := e.Upkeep(b.Context())
 						must(b, err)
