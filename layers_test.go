@@ -180,7 +180,8 @@ func TestLayers(t *testing.T) {
 	}
 }
 
-// TestOnlyTestsWeakenKeyFiles checks that no product code lowers the cost of scrypt.
+// TestOnlyTestsWeakenKeyFiles checks that no product code lowers the cost of scrypt or
+// skips the creation of a store.
 func TestOnlyTestsWeakenKeyFiles(t *testing.T) {
 	for _, name := range productFiles(t) {
 		text, err := os.ReadFile(name)
@@ -189,6 +190,9 @@ func TestOnlyTestsWeakenKeyFiles(t *testing.T) {
 		}
 		if bytes.Contains(text, []byte("CheapKeys()")) && name != "internal/base/failpoint/cost.go" && path.Dir(name) != testSupport && path.Dir(name) != injector {
 			t.Errorf("%s makes key files cheap", name)
+		}
+		if bytes.Contains(text, []byte("failpoint.CopyStores")) && path.Dir(name) != "internal/testing/emptystore" {
+			t.Errorf("%s replaces the creation of stores", name)
 		}
 	}
 }
