@@ -108,7 +108,20 @@ func (e *Endpoint) PullMessages(ctx context.Context, max int, on func(Event)) (P
 }
 
 func (e *Endpoint) pullInboxes(ctx context.Context, max int, observer inboxloop.Observer) (inboxloop.Report, error) {
+	var undecrypted bool
+	result := observer.Result
+	observer.Result = func(ctx context.Context, r delivery.Result) {
+		undecrypted = undecrypted || r.Code == fault.UnknownPrekey
+		result(ctx, r)
+	}
 	report, err := inboxloop.Pull(ctx, e.inboxConfig(), max, observer)
+	// The next pull or upkeep repeats what fails here.
+	if err == nil {
+		_ = e.noteOnline(ctx)
+	}
+	if err == nil && undecrypted { // the packet may be for another installation
+		_ = e.presence.FindOtherInstallation(ctx, e.config.Clock())
+	}
 	if len(e.relays) > 0 {
 		e.advanceAfterPull(ctx)
 	}

@@ -12,7 +12,8 @@ import (
 const MaxLifetime = delivery.MaxLifetime
 
 // Revive queues an expired message again, with the default lifetime. It keeps its ID, so a
-// peer that has it already only confirms it. Any other message is returned unchanged. The
+// peer that has it already only confirms it. Revive also queues a text that the peer has
+// rejected with unknown_prekey. Any other message is returned unchanged. The
 // copy of an expired file is kept for 30 days; [Endpoint.SendFiles] sends its parts again.
 //
 // Codes: invalid_argument for an unknown message, a file whose copy is gone, and a message of

@@ -66,7 +66,7 @@ type Outgoing struct {
 	HeldUntil     int64  // when it is rejected unless approved, or 0
 	Secret        string // the kind and the place of the secret for which it was held, or ""
 	QueuedAt      int64  // when it was enqueued or approved
-	NextAttemptAt int64  // 0 if it has an outcome or awaits approval
+	NextAttemptAt int64  // 0 if it has an outcome, awaits approval, or is a post that waits for its member's return
 	ExpiresAt     int64  // when retries stop; 0 before the first attempt, unless it has a Lifetime
 	SettledAt     int64  // when it reached its outcome, or 0
 	RemoteCode    string
@@ -411,7 +411,7 @@ func statusOf(entry store.OutboxEntry, name string) Outgoing {
 		HeldAt: entry.HeldAt, HeldUntil: entry.HeldUntil, QueuedAt: entry.CreatedAt, ExpiresAt: delivery.ExpiresAt(entry), SettledAt: entry.SettledAt,
 		RemoteCode: entry.RemoteCode, LastError: entry.LastError, Damaged: entry.Damaged != nil, Restored: entry.Restored, Secret: entry.Secret,
 	}
-	if entry.State == store.Pending {
+	if entry.State == store.Pending && entry.NextAttemptAt != store.Parked {
 		out.NextAttemptAt = entry.NextAttemptAt
 	}
 	return out

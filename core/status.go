@@ -15,6 +15,9 @@ type StatusOptions struct {
 	Offline bool // do not contact the relay
 	// Contacts adds findings about each contact's permits. It verifies two signatures per contact.
 	Contacts bool
+	// Installations asks each relay whether another installation has published the identity, and
+	// records the answer. Without it, Status reports only what a pull or upkeep has found.
+	Installations bool
 }
 
 // Status summarizes an endpoint's keys, publication and queues.

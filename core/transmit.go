@@ -52,11 +52,30 @@ func (e *Endpoint) RetryDue(ctx context.Context) (accepted int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	return e.attemptDue(ctx, now, func(due []sender.Job) []sender.Job { return e.refreshJobs(ctx, due) })
+}
+
+// attemptDue attempts the due messages after their refreshes. A second pass attempts those that the
+// first has made due, such as the posts for a member who has returned.
+func (e *Endpoint) attemptDue(ctx context.Context, now int64, refreshes func(due []sender.Job) []sender.Job) (accepted int, err error) {
 	due, err := e.dueMessages(ctx, now)
 	if err != nil {
 		return 0, err
 	}
-	return e.sendIfIdle(ctx, e.refreshJobs(ctx, due), due)
+	undecrypted, err := e.node.UndecryptedPeers(ctx)
+	if err != nil {
+		return 0, err
+	}
+	resends := peerJobs(undecrypted, func(ctx context.Context, peer string) error { return e.node.Resend(ctx, peer, e.config.Clock()) })
+	resumed := e.node.Resumed()
+	if accepted, err = e.sendIfIdle(ctx, append(refreshes(due), resends...), due); err != nil || e.node.Resumed() == resumed {
+		return accepted, err
+	}
+	if due, err = e.dueMessages(ctx, e.config.Clock()); err != nil {
+		return accepted, err
+	}
+	more, err := e.sendIfIdle(ctx, nil, due)
+	return accepted + more, err
 }
 
 // AttemptAll is [Endpoint.RetryDue] for the listed messages, which must be in outbox

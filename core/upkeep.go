@@ -181,13 +181,9 @@ func (u *upkeep) requestJobs(run context.Context, peers []string, request func(c
 }
 
 // sendDue sends and reports the due permit refreshes, and attempts the due messages.
-func (u *upkeep) sendDue(ctx context.Context) error {
+func (u *upkeep) sendDue(ctx context.Context) (err error) {
 	u.report.left = len(u.refreshes)
-	due, err := u.dueMessages(ctx, u.now)
-	if err != nil {
-		return err
-	}
-	u.report.Relayed, err = u.sendIfIdle(ctx, u.requestJobs(ctx, u.refreshes, u.refresh), due)
+	u.report.Relayed, err = u.attemptDue(ctx, u.now, func([]sender.Job) []sender.Job { return u.requestJobs(ctx, u.refreshes, u.refresh) })
 	return err
 }
 
@@ -317,6 +313,9 @@ func (e *Endpoint) ClaimUpkeep(ctx context.Context) (c UpkeepClaim, err error) {
 func (u *upkeep) recordDone(ctx context.Context) error {
 	if u.report.HomeFailure() != nil {
 		return nil
+	}
+	if err := u.noteOnline(ctx); err != nil { // first, because it reads the time of the last run
+		return err
 	}
 	return u.presence.UpkeepDone(ctx, u.now)
 }

@@ -42,6 +42,12 @@ type recipient struct {
 
 func (a *attempt) isRelayed() bool { return a.Err == nil && a.Relay != "" }
 
+// sharesLookup reports whether a recent lookup that found nothing also fails this attempt. A retry
+// that the owner makes ahead of its time asks again.
+func (a *attempt) sharesLookup() bool {
+	return isTextCopy(a.entry) && a.entry.NextAttemptAt <= a.now && a.peer.agent != nil
+}
+
 // prepare fills in the recipient of an attempt.
 func (n *Node) prepare(ctx context.Context, a *attempt, findDescriptor func(context.Context, *attempt) error) error {
 	if err := n.findAccess(ctx, a, findDescriptor); err != nil {
@@ -68,6 +74,8 @@ func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
 		return err
 	case usable && n.Linked(ctx, p.id):
 		return nil
+	case !usable && a.sharesLookup() && n.unknown.isRecent(p.id, a.now, unknownSeconds):
+		return errOffline(p.id)
 	}
 	if a.peer, err = n.refreshed(ctx, p, a.now); err != nil && usable {
 		a.peer, err = n.stillUsable(ctx, p.id, a.now)

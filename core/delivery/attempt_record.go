@@ -53,6 +53,11 @@ func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 	if err := tx.AddAttempt(a.row(entry)); err != nil {
 		return entry, err
 	}
+	if a.reason != ReasonClock {
+		if err := n.park(tx, a, &entry); err != nil {
+			return entry, err
+		}
+	}
 	var failures []store.RelayFailure // the row names only one relay
 	for _, f := range a.Failures {
 		failures = append(failures, storedFailure(f.Relay, f.Err))

@@ -15,12 +15,16 @@ import (
 )
 
 // deliver runs steps 9 and 10 in tx. If it returns a stop, tx contains only changes
-// that apply to every outcome: the prekey rules and the permit from the recovery data.
+// that apply to every outcome: the prekey rules, the permit from the recovery data, and the
+// end of the sender's absence.
 func (in *incoming) deliver(tx *store.Tx) error {
 	if err := in.holdAdmission(tx); err != nil {
 		return err
 	}
 	if err := in.deduplicate(tx); err != nil { // 9
+		return err
+	}
+	if err := in.n.noteReturn(tx, in.packet.From, in.now); err != nil {
 		return err
 	}
 	if err := in.processContent(tx); err != nil { // 10
@@ -223,6 +227,9 @@ func (in *incoming) processReceipt(tx *store.Tx) error {
 		in.n.markIfLate(&e, in.packet.Timestamp)
 	}
 	if err := tx.SaveOutbox(e); err != nil {
+		return err
+	}
+	if err := in.noteUndecrypted(tx, e); err != nil {
 		return err
 	}
 	return in.n.retractLate(tx, e, in.now)

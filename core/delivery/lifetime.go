@@ -36,15 +36,18 @@ func LongestLifetime(messageType string) int64 {
 }
 
 // SetLifetime sets the lifetime in seconds of texts and files that are queued without one.
-// 0 means the protocol's limit.
+// 0 means the protocol's limit. It does not apply to the text of a post, which has [MaxLifetime].
 func (n *Node) SetLifetime(seconds int64) { n.lifetime.Store(min(max(seconds, 0), MaxLifetime)) }
 
 // defaultDeadline returns the Deadline of a message without its own lifetime, or 0. A clock
 // that is far behind must not shorten it, so it counts from no earlier than this identity's
 // descriptor, whose time a relay has accepted.
-func (n *Node) defaultDeadline(tx *store.Tx, messageType string, now int64) (int64, error) {
+func (n *Node) defaultDeadline(tx *store.Tx, e store.OutboxEntry, now int64) (int64, error) {
 	lifetime := n.lifetime.Load()
-	if lifetime == 0 || LongestLifetime(messageType) != MaxLifetime {
+	if isTextCopy(e) {
+		lifetime = MaxLifetime
+	}
+	if lifetime == 0 || LongestLifetime(e.Type) != MaxLifetime {
 		return 0, nil
 	}
 	own, _, err := tx.Own(store.OwnDescriptor)
@@ -55,7 +58,8 @@ func (n *Node) defaultDeadline(tx *store.Tx, messageType string, now int64) (int
 }
 
 // Revive queues an expired message again under the same ID, with the default lifetime. A
-// peer that has the message already only confirms it. Any other entry is returned unchanged.
+// peer that has the message already only confirms it. It does the same for a text that the
+// peer has rejected with unknown_prekey. Any other entry is returned unchanged.
 //
 // Codes: invalid_argument for an unknown message, a file whose copy is gone, and a
 // message that a profile rule governs, whose thread may have moved on; and those of
@@ -73,7 +77,7 @@ func (n *Node) Revive(ctx context.Context, messageID string, now int64) (entry s
 		if expire(&entry, now) {
 			err = tx.SaveOutbox(entry)
 		}
-		if err != nil || entry.State != store.Expired || entry.Abandoned {
+		if err != nil || !n.mayResend(entry) && (entry.State != store.Expired || entry.Abandoned) {
 			return err
 		}
 		if err := n.features.Decide(tx, subjectOf(entry), feature.Retry, now); err != nil {
@@ -85,18 +89,16 @@ func (n *Node) Revive(ctx context.Context, messageID string, now int64) (entry s
 		if err := n.mayRevive(tx, entry, inFile, now); err != nil {
 			return err
 		}
-		if entry.Deadline, err = n.defaultDeadline(tx, entry.Type, now); err != nil {
+		if entry.Deadline, err = n.defaultDeadline(tx, entry, now); err != nil {
 			return err
 		}
-		entry.State, entry.SettledAt, entry.NextAttemptAt = store.Pending, 0, now
-		entry.Relay, entry.Reason, entry.LastError, entry.Restored = "", "", "", false
 		if entry.Attempts > 0 {
 			entry.FirstAttemptAt = now
 		}
 		if err := tx.SetDeadline(messageID, entry.Deadline); err != nil {
 			return err
 		}
-		return tx.SaveOutbox(entry)
+		return requeue(tx, &entry, now)
 	})
 	return entry, n.noteDenial(ctx, entry.Peer, err, now)
 }

@@ -80,6 +80,9 @@ func (n *Node) lookup(ctx context.Context, id string, seq, now int64) (Found, er
 			return found[by], nil
 		}
 	}
+	if errors.Is(failure, fault.UnknownPeer) {
+		n.unknown.add(id, now)
+	}
 	return Found{}, failure
 }
 

@@ -94,7 +94,11 @@ type Node struct {
 	sequential bool
 	reconnect  bool
 	lifetime   atomic.Int64 // see SetLifetime
-	rechecks   rechecks
+	resumed    atomic.Int64 // see Resumed
+
+	rechecks     lookupTimes // of withYoungPrekey
+	resendChecks lookupTimes // of Resend
+	unknown      lookupTimes // those that found no descriptor
 
 	// Caches of parsed and verified rows.
 	logs      parseCache[wire.Value]

@@ -68,7 +68,7 @@ func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, search secretSe
 		return earlier, false, nil
 	}
 	if entry.Deadline == 0 {
-		if entry.Deadline, err = n.defaultDeadline(tx, entry.Type, now); err != nil {
+		if entry.Deadline, err = n.defaultDeadline(tx, entry, now); err != nil {
 			return store.OutboxEntry{}, false, err
 		}
 	}
@@ -251,6 +251,9 @@ func (n *Node) Abandon(ctx context.Context, messageID string, now int64) (entry 
 		if err := n.reportStop(tx, *e, now); err != nil {
 			return err
 		}
+		if err := tx.DropUndecrypted(e.MessageID); err != nil {
+			return err
+		}
 		return tx.CancelExpiredFile(e.MessageID)
 	})
 }
@@ -281,6 +284,9 @@ func (n *Node) ExpireDue(ctx context.Context, now int64) error {
 			}
 		}
 		if err := tx.RecallOutbox(now); err != nil {
+			return err
+		}
+		if err := n.replaceProbes(tx, now); err != nil {
 			return err
 		}
 		return rejectOverdue(tx, now)

@@ -176,6 +176,9 @@ func (n *Node) hold(tx *store.Tx, id string, pin *kel.State, permit *admission.P
 	if err == nil && held == nil {
 		err = resumeIfLapsed(tx, id, now)
 	}
+	if err == nil && held == nil {
+		err = n.noteReturn(tx, id, now)
+	}
 	if err == nil && before == nil {
 		err = n.resumeAwaiting(tx, id, now)
 	}

@@ -103,6 +103,9 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 		if err := tx.PruneDeleted(now - deletedRetention); err != nil {
 			return err
 		}
+		if err := tx.PruneAbsentPeers(now - heldSeconds); err != nil {
+			return err
+		}
 		if err := tx.PrunePairings(now - pairingRetention); err != nil {
 			return err
 		}

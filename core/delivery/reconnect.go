@@ -110,5 +110,5 @@ func (n *Node) explainAbsence(id string, published wire.Value, failure error, no
 }
 
 func errOffline(id string) error {
-	return fault.New(fault.UnknownPeer, "%s has probably been offline for more than a week: its descriptor has expired, and no relay has a new one", id)
+	return fault.New(fault.UnknownPeer, "%s has probably been offline for more than a week", id)
 }

@@ -30,7 +30,7 @@ func isYoung(held prekey.Held, p peer, now int64) bool {
 // needsYoungPrekey reports whether a first attempt should look up a peer whose descriptor is
 // usable, because neither the descriptor nor the held prekey is young.
 func (n *Node) needsYoungPrekey(ctx context.Context, p peer, now int64) (bool, error) {
-	if now-p.agent.IssuedAt < youngSeconds || n.rechecks.isRecent(p.id, now) || n.Linked(ctx, p.id) {
+	if now-p.agent.IssuedAt < youngSeconds || n.rechecks.isRecent(p.id, now, recheckSeconds) || n.Linked(ctx, p.id) {
 		return false, nil
 	}
 	var held prekey.Held
@@ -57,20 +57,22 @@ func (n *Node) withYoungPrekey(ctx context.Context, p peer, now int64) (peer, er
 	return refreshed, nil
 }
 
-// rechecks remembers when withYoungPrekey looked up each peer.
-type rechecks struct {
+// lookupTimes remembers when this process last looked up each peer.
+type lookupTimes struct {
 	mu sync.Mutex
 	at lru.Cache[string, int64]
 }
 
-func (r *rechecks) isRecent(peer string, now int64) bool {
+func (r *lookupTimes) isRecent(peer string, now, seconds int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	at, ok := r.at.Get(peer)
-	return ok && at <= now && now-at < recheckSeconds
+	return ok && at <= now && now-at < seconds
 }
 
-func (r *rechecks) add(peer string, now int64) {
+func (r *lookupTimes) remove(peer string) { r.add(peer, 0) }
+
+func (r *lookupTimes) add(peer string, now int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.at.Limit = maxRechecks

@@ -71,6 +71,7 @@ func (tx *Tx) ErasePeer(peer string, now int64) error {
 		"DELETE FROM draft WHERE peer = ?",
 		"DELETE FROM pairing WHERE peer = ?",
 		"DELETE FROM repeated_request WHERE peer = ?",
+		"DELETE FROM absent_peer WHERE peer = ?",
 		"DELETE FROM thread WHERE peer = ?",
 		"DELETE FROM audit WHERE peer = ?",
 		"DELETE FROM news WHERE peer = ?",

@@ -20,8 +20,8 @@ type OutboxEntry struct {
 	CreatedAt      int64
 	State          string
 	Attempts       int
-	FirstAttemptAt int64 // 0 before the first attempt; that of a file's content counts
-	NextAttemptAt  int64
+	FirstAttemptAt int64  // 0 before the first attempt; that of a file's content counts
+	NextAttemptAt  int64  // may be [Parked]
 	ClaimedUntil   int64  // when the running attempt's claim expires, or when the last was stopped; 0 for none
 	Prekey         string // of the latest attempt; "" if it built no packet
 	PrekeyIsPeer   bool   // that prekey was a peer prekey
@@ -58,13 +58,13 @@ const LongestDelay = 3600
 // ahead. Their next attempt is more than ?2 (LongestDelay) after ?1 (now), and
 // no attempt up to ?1 + ?2 set that time. The margin allows for an attempt that
 // another process made after the clock was read.
-const postponed = `state = 'pending' AND next_attempt_at > ?1 + ?2 AND NOT EXISTS (SELECT 1 FROM attempt
+const postponed = `state = 'pending' AND next_attempt_at > ?1 + ?2 AND next_attempt_at < ` + parked + ` AND NOT EXISTS (SELECT 1 FROM attempt
 	WHERE attempt.message_id = outbox.message_id AND attempt.next_attempt_at = outbox.next_attempt_at AND attempt.at <= ?1 + ?2)`
 
 const (
 	selectPending = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending' AND next_attempt_at <= ? ORDER BY +seq"
 	selectDue     = "SELECT message_id, peer, claimed_until FROM outbox WHERE state = 'pending' AND next_attempt_at <= ? AND NOT " + awaitsParts + " ORDER BY +seq"
-	selectStarted = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending' AND attempts > 0 AND +deadline = 0 AND first_attempt_at <= ? ORDER BY first_attempt_at, seq"
+	selectStarted = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending' AND attempts > 0 AND deadline = 0 AND first_attempt_at <= ? ORDER BY first_attempt_at, seq"
 	selectHeld    = "SELECT " + outboxColumns + " FROM outbox WHERE state = 'pending_approval' AND held_until <= ? ORDER BY +seq"
 )
 

@@ -11,7 +11,7 @@ func (tx *Tx) OutboxUnreached(now int64) ([]Unreached, error) {
 	return rows(tx, func(r scanner) (u Unreached, err error) { return u, r.Scan(&u.MessageID, &u.Peer) },
 		`SELECT message_id, peer FROM outbox WHERE state = 'pending' AND next_attempt_at > ? AND relay = '' AND last_error = 'relay_unavailable'
 		AND EXISTS (SELECT 1 FROM attempt WHERE attempt.message_id = outbox.message_id AND number = outbox.attempts
-			AND attempt.next_attempt_at = outbox.next_attempt_at AND remote_code = '' AND (status = 0 OR status >= 500))
+			AND outbox.next_attempt_at IN (attempt.next_attempt_at, `+parked+`) AND remote_code = '' AND (status = 0 OR status >= 500))
 		ORDER BY +seq`, now)
 }
 

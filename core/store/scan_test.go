@@ -32,6 +32,9 @@ var bounded = map[string]string{
 	"file_upload":  "one row for each file in flight; ReleaseUploads",
 	"file_usage":   "one row for each peer that has sent a file",
 
+	"absent_peer": "one row for each member who is away; PruneAbsentPeers",
+	"undecrypted": "only messages that a peer could not decrypt",
+
 	"pairing":          "the owner makes each, and PrunePairings removes it",
 	"repeated_request": "one row a peer that is being asked; PrunePairings",
 }

@@ -25,6 +25,7 @@ import (
 //     relay reports which block revisions are outdated (05#blocks).
 //   - Unused pairing links are cancelled, because somebody may since have used them.
 //   - The retry counts of inbox entries restart.
+//   - Rejected messages are not sent again, and a warning about another installation ends.
 //   - Files that were still arriving are forgotten and outgoing ones end, because a
 //     copy has no blobs.
 //   - The copy is marked, so that features can check their state; see [Tx.IsRestored].
@@ -40,6 +41,8 @@ var snapshotRules = [...]string{
 	"UPDATE block SET posted = '', settled = '', superseded = 0",
 	"UPDATE pairing SET state = 'cancelled' WHERE joining = 0 AND state IN ('waiting', 'confirming')",
 	"DELETE FROM fetch",
+	"DELETE FROM undecrypted",
+	"DELETE FROM counter WHERE name = '" + otherInstallation + "'",
 	"DELETE FROM file WHERE outgoing = 0 AND state = 'open'",
 	"UPDATE file SET state = 'ended', blob = '' WHERE outgoing = 1",
 	"DELETE FROM file_flight",

@@ -106,6 +106,9 @@ type Hooks struct {
 	// Upkeep calls it if the owner has set a retention period.
 	Expire func(tx *Tx, until int64) error
 
+	// Returned is called once when the identity fetches again after an absence or a restore.
+	Returned func(tx *Tx, a store.Absence) error
+
 	// Turn does the network work that the feature's tables call for, outside any
 	// transaction. It runs in upkeep and after a pull, so it must be cheap when there is no
 	// work. A listener runs it at the start, after [Tx.WantTurn], after a contact or a

@@ -263,6 +263,16 @@ func (h *Host) Changed(tx *store.Tx, peer string, change ContactChange, now int6
 	return err
 }
 
+// Returned calls every Hooks.Returned.
+func (h *Host) Returned(tx *store.Tx, a store.Absence, now int64) (err error) {
+	for _, f := range h.config.Features {
+		if f.Returned != nil && err == nil {
+			err = f.Returned(h.wrap(tx, now), a)
+		}
+	}
+	return err
+}
+
 // Unreached returns the peers of every Hooks.Unreached.
 func (h *Host) Unreached(tx *store.Tx, now int64) (peers []string, err error) {
 	for _, f := range h.config.Features {

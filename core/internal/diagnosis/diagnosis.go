@@ -1,6 +1,6 @@
 // Package diagnosis finds what keeps an identity from sending or receiving. [Examine]
 // returns one list of findings, which ace status, ace why, ace doctor and the TUI render.
-// It changes nothing in the store or at a relay.
+// It changes nothing at a relay, and in the store only the record of another installation.
 //
 // To add a finding, write a check and list it in [checks].
 package diagnosis
@@ -25,6 +25,7 @@ import (
 var checks = []func(*exam, *store.Tx) error{
 	(*exam).checkKey,
 	(*exam).checkDescriptor,
+	(*exam).checkInstallations,
 	(*exam).checkMove,
 	(*exam).checkBlocks,
 	(*exam).checkPermits,
@@ -54,8 +55,9 @@ type Endpoint struct {
 
 // Options configures [Examine]. core.StatusOptions documents the fields.
 type Options struct {
-	Offline  bool
-	Contacts bool
+	Offline       bool
+	Contacts      bool
+	Installations bool
 }
 
 // Report is the result of [Examine]: the facts, and the findings that follow from them.
@@ -95,6 +97,9 @@ func Examine(ctx context.Context, e Endpoint, o Options, now int64) (Report, err
 	}
 	if err == nil && !o.Offline {
 		x.Answer, err = e.Presence.Ask(ctx, x.Relays, now)
+	}
+	if err == nil && o.Installations && x.Answer.Registered {
+		_ = e.Presence.FindOtherInstallation(ctx, now) // a store that cannot be written must not stop a diagnosis
 	}
 	if err != nil {
 		return x.Report, err

@@ -41,6 +41,9 @@ func (p *Publication) PublishDescriptor(ctx context.Context) error {
 	}
 	var agent *descriptor.PublishedAgent
 	err := p.store.Update(ctx, func(tx *store.Tx) (err error) {
+		if err := p.noteOtherInstallation(tx, served); err != nil {
+			return err
+		}
 		agent, _, err = p.prepareDescriptor(tx, newest)
 		return err
 	})
@@ -71,6 +74,9 @@ func (p *Publication) prepareDescriptor(tx *store.Tx, served int64) (agent *desc
 	}
 	if ok {
 		if agent, err = descriptor.DecodeStored(own.Raw); err != nil {
+			return nil, false, err
+		}
+		if err := tx.OpenAbsenceIfRestored(own.IssuedAt); err != nil { // before the first prekey is made
 			return nil, false, err
 		}
 	}

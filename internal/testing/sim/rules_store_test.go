@@ -119,6 +119,7 @@ func outboxStates(h *host, before, after *view) string {
 			return fmt.Sprintf("%s had %d attempts, and now %d", e.MessageID, was.Attempts, e.Attempts)
 		case was.State == store.PendingApproval && e.Abandoned && isRevoked(e):
 		case was.State == store.PendingApproval && e.Abandoned && h.owner.approved[e.MessageID]: // both in one step
+		case resent(was): // whatever has become of it since
 		case was.State != e.State && !slices.Contains(next[was.State], e.State):
 			return fmt.Sprintf("%s was %s and is %s", e.MessageID, was.State, e.State)
 		}
@@ -130,8 +131,16 @@ func outboxStates(h *host, before, after *view) string {
 	return ""
 }
 
+// resent reports whether a rejected text may be sent again when its peer has a newer descriptor.
+func resent(e *store.OutboxEntry) bool {
+	return e.State == store.Rejected && e.RemoteCode == string(fault.UnknownPrekey) && e.Type != file.ID
+}
+
 // isOver reports whether a message's lifetime or its retry window has ended.
 func isOver(e store.OutboxEntry, now int64) bool {
+	if isPost(e) {
+		return now >= e.CreatedAt+delivery.MaxLifetime
+	}
 	started := e.Attempts > 0
 	if !started && e.Type == file.ID && e.Deadline == 0 {
 		// A file starts with its content. Its expiry clears that time, which is not before its creation.
@@ -208,12 +217,22 @@ func delaysGrow(h *host, before, after *view) string {
 		if e.NextAttemptAt <= h.clock() && h.reconnected(e.Peer, before, after) {
 			continue // the permit that ended a lapse in the same step made it due
 		}
+		if isPost(e) && (e.NextAttemptAt == store.Parked && hasProbe(after, e.Peer) || e.NextAttemptAt <= h.clock() && e.NextAttemptAt >= h.clock()-(h.w.now.Load()-h.w.began)) {
+			continue // another copy keeps the schedule, or the member's return in the same step made it due
+		}
 		// The attempt was made at some time during this step.
 		if waits := e.NextAttemptAt - h.clock(); waits < delay-(h.w.now.Load()-h.w.began) || waits > max(delay, maxRetryAfter) {
 			return fmt.Sprintf("%s waits %d s after attempt %d", e.MessageID, waits, e.Attempts)
 		}
 	}
 	return ""
+}
+
+// hasProbe reports whether the copy of a post for a peer is on the retry schedule.
+func hasProbe(v *view, peer string) bool {
+	return slices.ContainsFunc(v.outbox, func(e store.OutboxEntry) bool {
+		return e.Peer == peer && isPost(e) && e.State == store.Pending && e.NextAttemptAt != store.Parked
+	})
 }
 
 func deliveredWasStored(h *host, _, after *view) string {

@@ -99,8 +99,8 @@ func (w *world) advance() bool {
 	for _, h := range w.hosts {
 		for _, e := range h.view.outbox {
 			at := e.NextAttemptAt - h.skew
-			if e.Type == file.ID && e.Attempts == 0 {
-				at = w.now.Load() + 600 // its content has no schedule
+			if e.Type == file.ID && e.Attempts == 0 || e.NextAttemptAt == store.Parked {
+				at = w.now.Load() + 600 // neither the content of a file nor a parked copy has a schedule
 			}
 			if e.State == store.Pending && (next == 0 || at < next) {
 				next = at
@@ -144,7 +144,7 @@ func (w *world) nextExpiry() (at int64) {
 		for _, e := range h.view.outbox {
 			if e.State == store.Pending && (e.Attempts > 0 || e.Type == file.ID) {
 				ends := e.FirstAttemptAt + wire.OfflineWindowSeconds - h.skew
-				if e.Deadline != 0 && (e.Attempts == 0 || e.Deadline-h.skew < ends) {
+				if e.Deadline != 0 && (e.Attempts == 0 || isPost(e) || e.Deadline-h.skew < ends) {
 					ends = e.Deadline - h.skew
 				}
 				if at == 0 || ends < at {
@@ -191,7 +191,7 @@ func (w *world) hopeful() (list []hope) {
 		if to.mayHaveForgottenBlock(m.from) || m.from.mayHaveForgottenBlock(to) {
 			continue
 		}
-		short := e.Deadline != 0 && (m.kind != file.ID || e.Deadline-m.from.clock() < day)
+		short := e.Deadline != 0 && (m.kind != file.ID && !isPost(*e) || e.Deadline-m.from.clock() < day)
 		if short || to.mayBeLostTo(m.from) || m.from.mayBeLostTo(to) || to.noticeSent(m.from) {
 			continue
 		}
