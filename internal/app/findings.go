@@ -24,6 +24,7 @@ var noRelay = core.Finding{
 // Status is [core.Endpoint.Status] with the findings about what the endpoint does not
 // know: the identity's policy and files. ace status, ace doctor and the TUI render it.
 func (s *Session) Status(ctx context.Context, o core.StatusOptions) (core.Status, error) {
+	o.Installations = true
 	status, err := s.Endpoint().Status(ctx, o)
 	if err != nil {
 		return status, err

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
 )
@@ -40,6 +41,10 @@ func (a *App) settleRestored(ctx context.Context, s *Session, unasked bool) erro
 		return apperr.Hintf(err, "%s", BehindHint)
 	}
 	if err != nil {
+		return err
+	}
+	// The store may be older than the restored keys, and has then found a descriptor that it expects.
+	if err := s.Endpoint().Store().Update(ctx, func(tx *store.Tx) error { return tx.SetOtherInstallation(0) }); err != nil {
 		return err
 	}
 	if err := s.Identity().Store.ConfirmRestored(); err != nil {

@@ -147,6 +147,11 @@ func (s *Session) UpkeepAroundPull(ctx context.Context) (finish func(error)) {
 		s.PublishBeforeReceiving(ctx)
 	}
 	return func(failed error) {
+		defer func() {
+			if warning := s.OtherInstallation(ctx); warning != "" {
+				s.app.Warn("%s", warning)
+			}
+		}()
 		switch {
 		case errors.Is(failed, fault.LockBusy): // the receiver runs upkeep
 			return

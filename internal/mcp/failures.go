@@ -17,12 +17,16 @@ var failureHints = map[store.NewsKind]string{
 	store.NewsLapsed:   "the contact has been away too long and must reconnect; tell the owner if you need it",
 }
 
-// addFailures adds to a result the failures that no earlier result has reported. It quotes
-// nothing that a peer wrote.
+// addFailures adds to a result the failures and the absence that no earlier result has reported.
+// It quotes nothing that a peer wrote.
 func (c *call) addFailures(ctx context.Context, r result) {
 	f := c.failures
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if absence, told := c.session.AbsenceNotice(ctx, "agent "+c.session.Agent(ctx).Name()); absence != "" {
+		r.members["absence"] = absence
+		told()
+	}
 	if other := f.current; other != nil && (other.writing || other.call.Err() == nil) {
 		return // a concurrent call reports them
 	}
@@ -47,6 +51,9 @@ func (r result) setFailures(failures []news.Failure) {
 		hint := failureHints[f.Kind]
 		if f.Kind == store.NewsExpired && !f.Retryable {
 			hint = "no receipt came in time; send it again as a new message if it still matters"
+		}
+		if f.Kind == store.NewsRejected && f.Retryable {
+			hint = "the recipient's machine had no key for the message; ace sends it again by itself, so do not send a new one"
 		}
 		if f.Unchecked {
 			hint += "; the relay has not been asked since it expired, so a receipt may still be waiting there"

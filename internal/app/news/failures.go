@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -34,7 +35,7 @@ type Failure struct {
 	store.News
 	PeerName string // "" for none
 	Room     string // the name of the room if the message is a copy of a post, or ""
-	// Retryable is set for an expired message that [send.Sender.Retry] can queue again.
+	// Retryable is set for a message that [send.Sender.Retry] can queue again.
 	Retryable bool
 	// ContactEnded is set for a message that expired because a membership in a room has ended.
 	ContactEnded bool
@@ -93,6 +94,10 @@ func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 			return false, err
 		}
 	}
+	if ok && f.Kind == store.NewsRejected && f.Code == string(fault.UnknownPrekey) {
+		f.Retryable, err = tx.IsUndecrypted(f.MessageID)
+		return e.State != store.Rejected, err
+	}
 	if !ok || f.Kind != store.NewsExpired {
 		return false, err
 	}
@@ -149,6 +154,8 @@ func (s *Reader) describeNews(f Failure) string {
 		return fmt.Sprintf("message %s to %s expired without a receipt; send it again as a new message; to see what it was: %s", id, peer, ace("outbox show "+id))
 	case f.Kind == store.NewsExpired:
 		return fmt.Sprintf("message %s to %s expired without a receipt; to send it again: %s", id, peer, ace("outbox retry "+id))
+	case f.Kind == store.NewsRejected && f.Retryable:
+		return fmt.Sprintf("message %s to %s could not be opened, perhaps on an old machine; ace sends it again when the recipient renews its keys; to send it now: %s", id, peer, ace("outbox retry "+id))
 	case f.Kind == store.NewsRejected:
 		return fmt.Sprintf("message %s to %s was rejected (%.64s); see %s", id, peer, f.Code, ace("outbox show "+id))
 	case !f.Resumes:

@@ -66,6 +66,8 @@ func (r Service) Announce(ctx context.Context, entries []Entry) (lines []string)
 	for _, e := range entries {
 		in, _, _ := r.s.Rooms().Find(ctx, e.Room.ID) // the caller's own work reports a failing store
 		switch joined := e.Kind == room.EntryJoined; {
+		case e.IsAbsence(): // one notice covers all rooms and the private messages
+			continue
 		case joined && e.Member.Own && in.State == room.Joined:
 			lines = append(lines, r.Welcome(ctx, in, in.Name)...)
 			continue

@@ -77,6 +77,9 @@ func (e Entry) Sentence() string {
 		}
 		return termtext.Line(strings.NewReplacer("MEMBER", e.MemberName, "ROOM", e.Room.Name).Replace(own))
 	}
+	if a, is := e.absence(); is {
+		return view.AbsenceInRoom(a)
+	}
 	switch e.Kind {
 	case room.EntryJoined:
 		return sentence("You have joined ROOM.", "MEMBER has joined.")

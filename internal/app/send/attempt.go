@@ -80,7 +80,7 @@ func (s *Sender) transmit(ctx context.Context, items []*groupItem, send fileSend
 	s.Endpoint().Transmit(ctx, list, func(i int, o core.Outgoing, err error) {
 		var cause string
 		switch {
-		case o.State != core.StateQueued:
+		case o.State != core.StateQueued, s.awaitsAbsentMember(ctx, o): // the post's result names absent members
 		case err != nil:
 			cause = s.describeFailure(ctx, o.To, err)
 		default:
@@ -103,6 +103,16 @@ func (s *Sender) transmit(ctx context.Context, items []*groupItem, send fileSend
 	})
 }
 
+// awaitsAbsentMember reports whether o is the copy of a post for a member who has been reached
+// before, and whom no relay has found now.
+func (s *Sender) awaitsAbsentMember(ctx context.Context, o core.Outgoing) bool {
+	if o.PostID == "" || o.LastError != string(fault.UnknownPeer) {
+		return false
+	}
+	d, err := s.peers.Decide(ctx, o.To, access.Attempt)
+	return err == nil && d.Held != access.PermitMissing
+}
+
 // describeFailure explains why an attempt to send to a peer failed.
 func (s *Sender) describeFailure(ctx context.Context, peer string, failed error) string {
 	switch d := s.decisionBehind(ctx, peer, failed); {
@@ -110,6 +120,8 @@ func (s *Sender) describeFailure(ctx context.Context, peer string, failed error)
 		return s.peers.Advice(ctx, d)
 	case d.Reason != "" && !d.Queues || d.Reason == access.Blocked: // the other messages go by themselves
 		return termtext.Line(failed.Error()) + "; " + s.peers.Advice(ctx, d)
+	case errors.Is(failed, fault.NotPermitted) && d.Reason != "" && !d.Passes:
+		return view.Cause(delivery.ReasonNoPermit) + "; for the cause, run: " + s.peers.Command("why "+peer)
 	case errors.Is(failed, fault.NotPermitted):
 		return view.Cause(string(fault.NotPermitted)) + "; for the cause, run: " + s.peers.Command("why "+peer)
 	}

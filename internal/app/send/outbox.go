@@ -60,7 +60,8 @@ func (s *Sender) completeOutgoingID(ctx context.Context, prefix string) (string,
 }
 
 // Retry attempts a message now and returns its new state. An expired message is queued
-// again. One with any other outcome is returned unchanged.
+// again, and so is a text that its recipient had no key for. One with any other outcome is
+// returned unchanged.
 func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
 	if out.State == core.StatePendingApproval {
 		return out, apperr.Hintf(fault.New(fault.NotPermitted, "message %s is held", out.MessageID), "it %s", view.NeedsApproval(s.IsAutomatic(), out.MessageID))
@@ -68,7 +69,7 @@ func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, e
 	if room.IsWhole(out) {
 		return s.retryPost(ctx, out)
 	}
-	if out.State == core.StateExpired {
+	if out.State == core.StateExpired || out.RemoteCode == string(fault.UnknownPrekey) {
 		revived, err := s.Endpoint().Revive(ctx, out.MessageID)
 		switch {
 		case errors.As(err, new(*policy.NeedsApproval)):

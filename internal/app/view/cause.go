@@ -17,7 +17,7 @@ func Cause(code string) string {
 	case delivery.ReasonBlocked:
 		return "you have blocked the recipient"
 	case delivery.ReasonNoPermit:
-		return "the recipient does not accept your messages yet"
+		return "it waits until you and the recipient are connected"
 	case delivery.ReasonClock, string(fault.StaleTimestamp):
 		return "your clock differs from the relay's"
 	case delivery.ReasonOverBudget:
@@ -46,15 +46,19 @@ func Cause(code string) string {
 		return "the relay refused it"
 	case fault.RelayProtocolError:
 		return "the relay's answer was not valid"
-	case fault.UnknownPeer, fault.NotRegistered:
-		return "the relay does not know the recipient"
+	case fault.UnknownPeer: // a relay forgets the address of anybody who is offline for a week
+		return "the recipient seems to be away"
+	case fault.NotRegistered:
+		return "you are not registered at the relay"
 	case fault.StaleDescriptor:
 		return "the recipient has been offline for more than a week"
 	case fault.ReceiverCapacity:
 		return "the recipient has no room for it"
 	case fault.UnsupportedSchema:
 		return "the recipient does not take this type of message"
-	case fault.UnknownPrekey, fault.DecryptionFailed:
+	case fault.UnknownPrekey:
+		return "the recipient's machine did not have the key to open it"
+	case fault.DecryptionFailed:
 		return "the recipient could not decrypt it"
 	case fault.ThreadBusy:
 		return "an earlier message of the thread is not delivered yet"

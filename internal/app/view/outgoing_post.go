@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
@@ -75,7 +77,7 @@ func (f PostFields) ByState(p *Page, show func(state, members string)) {
 		name := p.Peer(m.To, m.PeerName)
 		switch {
 		case m.Reason != nil && p.TTY:
-			name += " (" + Cause(*m.Reason) + ")"
+			name += " (" + copyCause(*m.Reason) + ")"
 		case m.Reason != nil: // scripts get the code
 			name += " (" + termtext.Line(*m.Reason) + ")"
 		}
@@ -84,6 +86,17 @@ func (f PostFields) ByState(p *Page, show func(state, members string)) {
 	for _, state := range states {
 		show(state, strings.Join(names[state], ", "))
 	}
+}
+
+// copyCause is [Cause] for a list of members, which must stay short when several are absent.
+func copyCause(code string) string {
+	switch code {
+	case string(fault.UnknownPeer):
+		return "away"
+	case delivery.ReasonNoPermit:
+		return "not connected yet"
+	}
+	return Cause(code)
 }
 
 // Addressee shows the peer or the room that gets the message.

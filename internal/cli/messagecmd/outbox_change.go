@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -29,7 +30,7 @@ func newOutboxRetryCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Retry messages now",
 		Long: `Retry messages now instead of at their scheduled time. The first 8 characters of
 a message ID are enough. Delivered, rejected and abandoned messages are left
-unchanged.
+unchanged, except for a text that the recipient's machine had no key for.
 
 An expired message is queued again under the same ID, so a recipient who has it
 already does not see it twice. The copy of an expired file is kept for 30 days.
@@ -175,7 +176,7 @@ func runOutboxAbandon(ctx context.Context, a *command.Invocation, ids []string, 
 		if dry {
 			return a.PrintJSON(newAbandonPlan(out))
 		}
-		if isFinal(out) {
+		if isFinal(out) && out.RemoteCode != string(fault.UnknownPrekey) { // that one may be sent again
 			return a.Print(view.NewOutgoingResult(out))
 		}
 		if err := a.Confirm(ctx, "Stop retrying "+out.MessageID+" ("+abandonRisk(out)+")?"); err != nil {

@@ -59,6 +59,11 @@ type pullResult struct {
 	// RoomNotices are sentences about changes of membership and undecided invitations.
 	RoomNotices []string `json:"room_notices,omitempty"`
 
+	// Absence says once that messages may be missing after an absence or a restore.
+	Absence string `json:"absence,omitempty"`
+	// OtherInstallation means that the identity is also in use on another machine.
+	OtherInstallation bool `json:"other_installation,omitempty"`
+
 	// shown is Contacts without the members of rooms, whom RoomNotices announce.
 	shown []view.ContactResult
 }
@@ -77,7 +82,7 @@ func (r pullResult) Render(p *view.Page) {
 	case news != nil:
 	case r.FilePackets > 0:
 		news = []string{view.Count(r.FilePackets, "packet") + " about unfinished files; see ace file list"}
-	case len(r.RoomNotices) > 0: // they follow on standard error
+	case len(r.RoomNotices) > 0, r.Absence != "": // they follow on standard error
 		news = []string{"no new messages"}
 	default:
 		news = []string{"nothing new"}
@@ -89,7 +94,9 @@ func (r pullResult) Render(p *view.Page) {
 	if r.ContactRequests > 0 {
 		p.Line("see who is asking: ace contact requests")
 	}
-	if r.AskedAgain > 0 {
+	if r.AskedAgain > 0 && r.OtherInstallation {
+		p.Line("this machine does not have the key to open %s; the senders were told", view.Count(r.AskedAgain, "message"))
+	} else if r.AskedAgain > 0 {
 		p.Line("asked for %s again, because this device does not have the key that was used, as after a restore; no action is needed", view.Count(r.AskedAgain, "packet"))
 	}
 	rejected := r.Rejected - r.AskedAgain
@@ -161,10 +168,17 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 			shown = append(shown, view.NewContactResult(c))
 		}
 	}
-	return a.Print(pullResult{
+	absence, told := s.AbsenceNotice(ctx, "pull "+string(a.Audience()))
+	err = a.Print(pullResult{
 		Fetched: r.Fetched, Messages: r.Delivered, Duplicates: r.Duplicates, Receipts: r.Receipts,
 		ContactRequests: r.ContactRequests, Contacts: contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: r.Withheld,
 		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: r.Relayed, Held: r.Held, Retrying: r.Retrying, FilePackets: r.FilePackets,
 		AskedAgain: r.AskedAgain, RoomNotices: roomNotices, shown: shown,
+		Absence: absence, OtherInstallation: s.OtherInstallation(ctx) != "",
 	})
+	if err == nil && absence != "" {
+		a.Say("%s", absence)
+		told()
+	}
+	return err
 }

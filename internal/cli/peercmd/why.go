@@ -186,6 +186,9 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	case core.WhyBlocked:
 		return fmt.Sprintf("You have blocked %s, so its messages and receipts are dropped.", peer)
 	case core.WhyLookupFailed:
+		if detail == string(fault.UnknownPeer) {
+			return fmt.Sprintf("The lookup of %s failed: it has been away for more than a week, or uses another relay.", peer)
+		}
 		return fmt.Sprintf("The lookup of %s failed: %s.", peer, view.Cause(detail))
 	case core.WhyNeverLookedUp:
 		return fmt.Sprintf("You have no descriptor for %s. Fetch it: %s", peer, run("lookup"))

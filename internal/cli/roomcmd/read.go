@@ -97,9 +97,12 @@ func readRoom(ctx context.Context, a *command.Invocation, s *app.Session, typed 
 	if err := a.Print(resultOf(ctx, s, page, q)); err != nil {
 		return err
 	}
+	if absence := service.AbsenceBeside(ctx, in, page); absence != "" {
+		a.Warn("%s", absence)
+	}
 	err = changes.Show(ctx, func(fetched []rooms.Entry) error {
 		for _, e := range fetched {
-			if !slices.ContainsFunc(page.Entries, func(shown rooms.Entry) bool { return shown.Cursor == e.Cursor }) {
+			if !e.IsAbsence() && !slices.ContainsFunc(page.Entries, func(shown rooms.Entry) bool { return shown.Cursor == e.Cursor }) {
 				a.Say("%s", e.Sentence())
 			}
 			if hint := service.Hint(ctx, e); hint != "" && e.Kind == room.EntryJoined {

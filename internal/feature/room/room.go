@@ -18,6 +18,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/feature/room/post"
 	"github.com/ace-toolkit/ace/internal/feature/room/queue"
@@ -118,6 +119,7 @@ func (r Rooms) Hooks() feature.Hooks {
 			return r.in(tx).posts().ErasePeer(peer)
 		},
 		Expire:    func(tx *feature.Tx, until int64) error { return r.posts().In(tx).ExpireShared(until) },
+		Returned:  func(tx *feature.Tx, a store.Absence) error { return r.posts().In(tx).Returned(a) },
 		Turn:      r.upkeep,
 		Unreached: func(tx *feature.Tx) ([]string, error) { return r.in(tx).unreached() },
 		Covers: func(tx *feature.Tx, name string, m feature.Message) (bool, bool, error) {

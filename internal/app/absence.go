@@ -1,0 +1,57 @@
+package app
+
+import (
+	"context"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app/view"
+)
+
+// AbsenceNoticeSeconds is how long after its end an absence is still news.
+const AbsenceNoticeSeconds = 7 * 86400
+
+// AbsenceNotice returns the sentences about a recent absence or restore of which a reader has not
+// been told, or "". The caller calls told once it has shown them. After a failure of the store,
+// a later call repeats the notice.
+func (s *Session) AbsenceNotice(ctx context.Context, reader string) (text string, told func()) {
+	ctx = context.WithoutCancel(ctx)
+	var a store.Absence
+	var known, hasContact bool
+	err := s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
+		if a, err = tx.LastAbsence(s.Now()); err != nil || s.Now()-a.Until > AbsenceNoticeSeconds {
+			return err
+		}
+		if known, err = tx.ToldOfAbsence(reader, a); err == nil {
+			hasContact, err = tx.HasContact()
+		}
+		return err
+	})
+	if err != nil || known || !hasContact || s.Relay() == "" {
+		return "", func() {}
+	}
+	return view.AbsenceNotice(a), func() {
+		_ = s.Endpoint().Store().Update(ctx, func(tx *store.Tx) error { return tx.SetToldOfAbsence(reader, a) })
+	}
+}
+
+// OtherInstallation returns the warning that the identity is also in use on another machine, or "".
+// It does not contact a relay.
+func (s *Session) OtherInstallation(ctx context.Context) string {
+	ctx = context.WithoutCancel(ctx)
+	var at int64
+	_ = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) { // the caller's own work reports a failing store
+		at, err = tx.OtherInstallation()
+		return err
+	})
+	if at == 0 {
+		return ""
+	}
+	status, _ := s.Endpoint().Status(ctx, core.StatusOptions{Offline: true})
+	for _, f := range status.Findings {
+		if f.Code == "other_installation" {
+			return s.FindingText(f)
+		}
+	}
+	return ""
+}
