@@ -83,3 +83,21 @@ func FuzzRetryAfter(f *testing.F) {
 		}
 	})
 }
+
+func TestDiscordIsAskedForAVersionThatCountsInSeconds(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		delay := "3000"
+		if r.URL.Path == "/api/v10/webhooks/1/a" || r.URL.Path == "/api/v9/webhooks/1/a" {
+			delay = "3"
+		}
+		w.Header().Set("Retry-After", delay)
+		w.WriteHeader(http.StatusTooManyRequests)
+	}))
+	defer server.Close()
+	for _, version := range []string{"", "/v6", "/v7", "/v9", "/v10"} {
+		if f := (Poster{URL: server.URL + "/api" + version + "/webhooks/1/a"}).Post(t.Context(), "line", 0); f.RetryAfter != 3 {
+			t.Errorf("%q: %+v", version, f)
+		}
+	}
+}

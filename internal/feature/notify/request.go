@@ -39,6 +39,9 @@ func newRequest(ctx context.Context, address, line, link string) (*http.Request,
 	case pathIs(`^/api(/v\d+)?/webhooks/\d+/[\w-]+/?$`):
 		// https://discord.com/developers/docs/resources/webhook#execute-webhook: without wait,
 		// Discord does not report a message that it failed to save.
+		// https://discord.com/developers/docs/reference#api-versioning: a path without a version
+		// selects version 6. Retry-After is in milliseconds before version 8.
+		u.Path, u.RawPath = regexp.MustCompile(`^/api(/v[0-7])?/w`).ReplaceAllString(u.Path, "/api/v10/w"), ""
 		query := u.Query()
 		query.Set("wait", "true")
 		u.RawQuery = query.Encode()

@@ -1,0 +1,41 @@
+package config
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+)
+
+func TestNotifyURLWithAPastedPassword(t *testing.T) {
+	for _, password := range []string{"2024#x", "a#b", "2024/x", "a/b", "p@ss", "p@ss/word", "a?b", "2024?x", "100%", "a b", "#", "a:b@c#d/e"} {
+		for _, rest := range []string{"ntfy.example/topic", "127.0.0.1:8080/topic?email=me@mail.example"} {
+			u, err := url.Parse(secretURL("https://ann:" + password + "@" + rest).Reveal())
+			if got, _ := u.User.Password(); err != nil || got != password || u.User.Username() != "ann" || u.Host+u.RequestURI() != rest {
+				t.Errorf("%q at %s gives %v: %v", password, rest, u, err)
+			}
+		}
+	}
+	for _, same := range []string{
+		"https://ntfy.example:8443/topic?email=me@mail.example", "https://ann:p%23w@ntfy.example/topic", "https://:token@ntfy.example/topic",
+		"https://hooks.example/a@b.example/c", "https://hooks.example:8443/one@two/three", "http://[::1]:80/a@b.example/c",
+	} {
+		if got := secretURL(same).Reveal(); got != same {
+			t.Errorf("%s gives %s", same, got)
+		}
+	}
+	if got := secretURL("https://ann:2024#x@ntfy").String(); got != "https://ntfy/xxxxx" {
+		t.Errorf("shown as %s", got)
+	}
+	if _, err := secretURL("https://ann.lee:2024/x@ntfy.example/topic").parse(); err == nil || !strings.Contains(err.Error(), "%2F") {
+		t.Errorf("a URL with two readings: %v", err)
+	}
+}
+
+func FuzzNotifyURL(f *testing.F) {
+	f.Add("https://ann:2024#x@ntfy.example/topic")
+	f.Fuzz(func(t *testing.T, typed string) {
+		if u, err := secretURL(typed).parse(); err == nil && (u.Hostname() == "" || !strings.HasPrefix(u.Scheme, "http")) {
+			t.Errorf("%q gives %v", typed, u)
+		}
+	})
+}
