@@ -116,7 +116,7 @@ func TestJSONContract(t *testing.T) {
 	do(question...)
 	do("--as", "bob", "wait", "message")
 	do("--as", "bob", "wait", "news", "--cursor", "test")
-	for _, command := range []string{"install", "status", "uninstall"} {
+	for _, command := range []string{"install", "status", "uninstall", "renew"} {
 		if runtime.GOOS == "linux" { // the stage hides systemd, but launchd would get a real agent
 			do("--as", "bob", "service", command)
 		}

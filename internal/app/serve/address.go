@@ -85,7 +85,8 @@ func (a Address) Listen() (net.Listener, Address, error) {
 	}
 	l, err := net.Listen(a.network, a.address)
 	if err != nil {
-		return nil, a, apperr.Hintf(apperr.Usagef("cannot listen at %s: %v", a, err), "choose a free port, or a new file in a folder that you can write to")
+		usage := &apperr.StatusError{Status: apperr.ExitUsage, Err: fault.Wrapf(fault.InvalidArgument, err, "cannot listen at %s", a)}
+		return nil, a, apperr.Hintf(usage, "choose a free port, or a new file in a folder that you can write to")
 	}
 	if a.network == "unix" {
 		if err := os.Chmod(a.address, 0o666); err != nil {

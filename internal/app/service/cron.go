@@ -133,3 +133,9 @@ func (l Listener) shellCommand() string {
 	}
 	return line
 }
+
+// HasHandler reports whether the script exists and runs a handler.
+func (c Cron) HasHandler() bool {
+	text, _ := os.ReadFile(c.Script) // a missing script has none
+	return strings.Contains(string(text), " --exec-timeout ")
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/view"
 )
 
-// unloadPoll is how often Install and Uninstall check whether an agent has exited.
+// unloadPoll is how often Stop checks whether an agent has exited.
 const unloadPoll = 200 * time.Millisecond
 
 // launchd manages an agent in the user's login session.
@@ -50,20 +51,9 @@ func (d launchd) Available(ctx context.Context) bool {
 	return d.launchctl(ctx, "print", d.domain()) == nil
 }
 
-func (d launchd) Install(ctx context.Context, l Listener) error {
-	text, err := d.plist(l)
-	if err != nil {
-		return err
-	}
-	if err := writeDefinition(d.Path(), text); err != nil {
-		return err
-	}
-	return d.Start(ctx)
-}
-
 func (d launchd) revert(ctx context.Context, to State) (err error) {
 	if to.Phase == Stopped {
-		err = d.unload(ctx)
+		err = d.Stop(ctx)
 	} else {
 		err = d.Start(ctx)
 	}
@@ -74,7 +64,7 @@ func (d launchd) revert(ctx context.Context, to State) (err error) {
 }
 
 func (d launchd) Start(ctx context.Context) error {
-	if err := d.unload(ctx); err != nil {
+	if err := d.Stop(ctx); err != nil {
 		return err
 	}
 	if err := d.launchctl(ctx, "enable", d.target()); err != nil {
@@ -93,6 +83,11 @@ func (d launchd) State(ctx context.Context) (State, error) {
 	}
 	state := launchdState(out)
 	state.Disabled = disabled
+	if pid := properties(out)["pid"]; pid != "" {
+		d.Env = slices.Concat(d.Env, []string{"LC_ALL=C"})
+		started, _ := d.run(ctx, "ps", "-o", "lstart=", "-p", pid) // the process may have exited
+		state.Since = unixTime(time.ANSIC, started)
+	}
 	return state, nil
 }
 
@@ -117,15 +112,15 @@ func launchdState(text string) (s State) {
 }
 
 func (d launchd) Uninstall(ctx context.Context) error {
-	if err := d.unload(ctx); err != nil {
+	if err := d.Stop(ctx); err != nil {
 		return err
 	}
 	return remove(d.Path())
 }
 
-// unload stops the agent and waits until it is gone. bootout may return earlier, and
+// Stop stops the agent and waits until it is gone. bootout may return earlier, and
 // bootstrap then fails.
-func (d launchd) unload(ctx context.Context) error {
+func (d launchd) Stop(ctx context.Context) error {
 	_ = d.launchctl(ctx, "bootout", d.target()) // fails if the agent is not loaded
 	for d.launchctl(ctx, "print", d.target()) == nil {
 		time.Sleep(unloadPoll)
@@ -133,26 +128,24 @@ func (d launchd) unload(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// plist returns the agent's definition. Only errors go to the log, which launchd does not
+// ListenerText returns the agent's definition. Only errors go to the log, which launchd does not
 // rotate.
-func (d launchd) plist(l Listener) (string, error) {
+func (d launchd) ListenerText(l Listener) (string, error) {
 	words := l.command(l.PassphraseFile, l.daemonArgs())
 	if l.Dir != "" { // WorkingDirectory has no form that tolerates a missing folder
-		words = append([]string{"/bin/sh", "-c", `cd "$0"; exec "$@"`, l.Dir}, words...)
+		words = append([]string{"/bin/sh", "-c", execInFolder, l.Dir}, words...)
 	}
-	return d.agent(words, l.Env, l.umask())
+	return d.agent(words, l.Env, l.umask(), listenerStopTimeout)
 }
 
 // agent returns the definition of an agent that runs words with the given variables.
-func (d launchd) agent(words, variables []string, umask int) (string, error) {
+func (d launchd) agent(words, variables []string, umask int, stopTimeout time.Duration) (string, error) {
 	var err error
 	element := func(name, text string) string {
 		if !representable(text) {
 			err = apperr.Usagef("%q contains characters that a launchd agent cannot represent", text)
 		}
-		var escaped strings.Builder
-		_ = xml.EscapeText(&escaped, []byte(text)) // a Builder does not fail
-		return "<" + name + ">" + escaped.String() + "</" + name + ">"
+		return xmlElement(name, text)
 	}
 	var args, env strings.Builder
 	for _, word := range words {
@@ -162,12 +155,18 @@ func (d launchd) agent(words, variables []string, umask int) (string, error) {
 		name, value, _ := strings.Cut(v, "=")
 		env.WriteString("\t\t" + element("key", name) + element("string", value) + "\n")
 	}
-	text := fmt.Sprintf(agentPlist, element("string", d.label), args.String(), env.String(), element("string", d.logPath()), umask)
+	text := fmt.Sprintf(agentPlist, element("string", d.label), args.String(), env.String(), element("string", d.logPath()), stopTimeout/time.Second, umask)
 	return text, err
 }
 
-// agentPlist is formatted with the label, the arguments, the environment, the log and the
-// umask. KeepAlive cannot select exit statuses (launchd.plist(5)),
+func xmlElement(name, text string) string {
+	var escaped strings.Builder
+	_ = xml.EscapeText(&escaped, []byte(text)) // a Builder does not fail
+	return "<" + name + ">" + escaped.String() + "</" + name + ">"
+}
+
+// agentPlist is formatted with the label, the arguments, the environment, the log, the seconds
+// from SIGTERM to SIGKILL and the umask. KeepAlive cannot select exit statuses (launchd.plist(5)),
 // so launchd restarts the agent after every exit, at most once per ThrottleInterval.
 const agentPlist = `<?xml version="1.0" encoding="UTF-8"?>
 <!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">
@@ -184,7 +183,7 @@ const agentPlist = `<?xml version="1.0" encoding="UTF-8"?>
 	<key>RunAtLoad</key><true/>
 	<key>KeepAlive</key><true/>
 	<key>ThrottleInterval</key><integer>60</integer>
-	<key>ExitTimeOut</key><integer>30</integer>
+	<key>ExitTimeOut</key><integer>%d</integer>
 	<key>Umask</key><integer>%d</integer>
 </dict>
 </plist>

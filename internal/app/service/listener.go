@@ -1,6 +1,7 @@
-// Package service runs the listener of an identity, or a relay, in the background. It writes
-// systemd units, launchd agents and cron lines, and installs the first two for the current user.
-// Start with [Listener] and [Find].
+// Package service runs the listener, the API and the web page of an identity, or a relay, in
+// the background. It writes systemd units, launchd agents and cron lines, and installs the first
+// two for the current user. The installed files are the only record of the services and their
+// flags. Start with [User.Service] and [User.Services].
 package service
 
 import "slices"
@@ -42,4 +43,13 @@ func (l Listener) daemonArgs() []string {
 		return slices.Concat(l.Server, l.Options)
 	}
 	return slices.Concat([]string{"listen", "--json", "--no-content", "--forever"}, l.Options, l.Handler)
+}
+
+// ProgramVariables names the variables by which a handler or a passphrase command finds its
+// programs, locale and data. Other variables may hold secrets, which a service manager would show.
+func ProgramVariables() []string {
+	return []string{
+		"PATH", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "VIRTUAL_ENV", "GNUPGHOME", "PASSWORD_STORE_DIR",
+		"XDG_DATA_HOME", "ACE_HOME", "ACE_CONFIG", "ACE_AS", "ACE_ALLOW_LOOPBACK",
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -28,15 +29,20 @@ type Manager interface {
 	Restart() string
 	// Available reports whether the manager is running for this user.
 	Available(context.Context) bool
-	// Install defines the service, or replaces its definition, and starts it now and at
-	// every login.
-	Install(context.Context, Listener) error
-	// DefineRelay writes the definition of a relay's service, which Start then starts.
-	DefineRelay(Relay) error
+	// ListenerText returns the definition of a listener or a server, for [Define].
+	ListenerText(Listener) (string, error)
+	// RelayText returns the definition of a relay, for [Define].
+	RelayText(Relay) (string, error)
+	// Parse reads a definition of this or an earlier release.
+	Parse(text string) Definition
+	// renew updates a definition.
+	renew(text string, r Renewal) (string, error)
 	// StartAtBoot lets the user's services run while the user is not logged in.
 	StartAtBoot(context.Context) error
-	// Start is Install for the definition that is in the file.
+	// Start starts the service with the definition in its file, now and at every login.
 	Start(context.Context) error
+	// Stop stops the service until the next Start or login.
+	Stop(context.Context) error
 	// revert loads the definition that is in the file, and returns to an earlier state.
 	revert(context.Context, State) error
 	// State returns what the service is doing. It fails if the manager does not answer.
@@ -55,6 +61,8 @@ type State struct {
 	Disabled bool
 	// Locked means that the process runs, but receives nothing until ace unlock.
 	Locked bool
+	// Since is when the running process started, in Unix seconds, or 0 if that is unknown.
+	Since int64
 }
 
 // LockedStatus is the status text by which a listener tells systemd that it is [State.Locked].
@@ -72,20 +80,22 @@ const (
 )
 
 // Problem describes a service that is not running, and is "" for one that is.
-func (s State) Problem() string {
+func (s State) Problem(r Role) string {
 	after := ""
 	if s.LastExit != "" {
 		after = " after " + s.LastExit
 	}
-	switch s.Phase {
-	case Running:
+	switch {
+	case s.Phase == Running:
 		return ""
-	case Starting:
-		return "the background service is still starting, and may be waiting for its passphrase"
-	case Restarting:
-		return "the background service is waiting to restart" + after
+	case s.Phase == Starting && r == RoleRelay:
+		return r.Title() + " is still starting"
+	case s.Phase == Starting:
+		return r.Title() + " is still starting, and may be waiting for its passphrase"
+	case s.Phase == Restarting:
+		return r.Title() + " is waiting to restart" + after
 	}
-	return "the background service has stopped" + after
+	return r.Title() + " has stopped" + after
 }
 
 // properties returns the first value of each name in lines of the form NAME=VALUE.
@@ -107,9 +117,9 @@ type User struct {
 	Env             []string // the environment of systemctl and launchctl
 }
 
-// Find returns this platform's manager for the service with the given name. The name must
+// find returns this platform's manager for the service with the given name. The name must
 // be safe as a file name.
-func Find(u User, name string) Manager {
+func (u User) find(name string) Manager {
 	if runtime.GOOS == "darwin" {
 		return launchd{u, name}
 	}
@@ -121,6 +131,9 @@ func Installed(m Manager) bool {
 	_, err := os.Stat(m.Path())
 	return err == nil
 }
+
+// Define writes the definition of a service, which [Manager.Start] then starts.
+func Define(m Manager, text string) error { return writeDefinition(m.Path(), text) }
 
 // Snapshot is a service's definition and state before a change.
 type Snapshot struct {
@@ -161,7 +174,7 @@ func representable(word string) bool {
 // run runs a program of the service manager and returns its output.
 func (u User) run(ctx context.Context, program string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Env = append([]string{}, u.Env...) // nil would inherit this process's environment
+	cmd.Env = slices.Concat(u.Env, []string{"TZ=UTC", "LC_TIME=C"}) // for the times in the output
 	out, err := cmd.CombinedOutput()
 	if ctx.Err() != nil {
 		return "", fmt.Errorf("%s %s did not finish in time", program, strings.Join(args, " "))

@@ -7,28 +7,31 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Relay describes a run of ace relay serve as a service of the user. It holds no secret.
 type Relay struct {
 	Command []string // the ace binary and its arguments
 	Env     []string // NAME=VALUE
+	// StopTimeout is the result of [RelayStopTimeout] for the relay's settings.
+	StopTimeout time.Duration
 }
 
-func (s systemd) DefineRelay(r Relay) error {
+func (s systemd) RelayText(r Relay) (string, error) {
 	line, err := execStart(r.Command)
 	if err != nil {
-		return err
+		return "", err
 	}
 	var variables strings.Builder
 	for _, v := range r.Env {
 		setting, err := unitVariable(v)
 		if err != nil {
-			return err
+			return "", err
 		}
 		variables.WriteString(setting)
 	}
-	return writeDefinition(s.Path(), fmt.Sprintf(relayUnit, line, variables.String(), userSandbox))
+	return fmt.Sprintf(relayUnit, line, variables.String(), r.StopTimeout/time.Second, userSandbox), nil
 }
 
 func (s systemd) StartAtBoot(ctx context.Context) error {
@@ -43,19 +46,15 @@ func (s systemd) StartAtBoot(ctx context.Context) error {
 	return nil
 }
 
-func (d launchd) DefineRelay(r Relay) error {
-	text, err := d.agent(r.Command, r.Env, 0o077)
-	if err != nil {
-		return err
-	}
-	return writeDefinition(d.Path(), text)
+func (d launchd) RelayText(r Relay) (string, error) {
+	return d.agent(r.Command, r.Env, 0o077, r.StopTimeout)
 }
 
 func (d launchd) StartAtBoot(context.Context) error {
 	return errors.New("launchd starts a user's agents at login")
 }
 
-// relayUnit is formatted with the command line, the variables and the sandbox.
+// relayUnit is formatted with the command line, the variables, the stop timeout and the sandbox.
 const relayUnit = `[Unit]
 Description=ACE relay
 Documentation=man:ace-relay(8)
@@ -68,7 +67,7 @@ ExecStart=%s
 ExecReload=/bin/kill -HUP $MAINPID
 %sWatchdogSec=30
 # Must be longer than timeouts.drain.
-TimeoutStopSec=60
+TimeoutStopSec=%d
 Restart=on-failure
 RestartSec=5
 UMask=0077

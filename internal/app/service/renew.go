@@ -1,70 +1,117 @@
 package service
 
 import (
-	"context"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/sys/sysinfo"
+	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
-// Definition is what the file of an installed systemd unit says. It is zero for launchd,
-// whose agents have no sandbox.
-type Definition struct {
-	Dir          string // the working folder, or ""
-	NeedsDir     bool   // the service does not start without Dir
-	Sandboxed    bool
-	RunsProgram  bool // its flags name a handler program or a passphrase command
-	HasOwnSource bool // its flags name a passphrase source
+// Renewal says how [Service.Renewed] updates a definition.
+type Renewal struct {
+	// Program, unless it is "", replaces an ace binary that is missing or is another file.
+	Program string
+	// If Listener.RunsProgram is set, a sandboxed unit loses its sandbox, and gets the umask and
+	// the variables of Listener that it lacks. No other field is used.
+	Listener Listener
+
+	stopTimeout time.Duration // the least time that the process gets to exit
 }
 
-// Read returns the definition of a service, which is zero if the file cannot be read.
-func Read(m Manager) Definition {
-	text, _ := os.ReadFile(m.Path())
-	return parseUnit(string(text))
-}
-
-func parseUnit(text string) (d Definition) {
-	for line := range strings.Lines(text) {
-		switch name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "="); name {
-		case "WorkingDirectory":
-			dir, optional := strings.CutPrefix(value, "-")
-			d.Dir, d.NeedsDir = strings.ReplaceAll(dir, "%%", "%"), !optional
-		case "NoNewPrivileges":
-			d.Sandboxed = value == "yes"
-		case "ExecStart":
-			has := func(flag string) bool { return slices.Contains(strings.Fields(value), flag) }
-			d.RunsProgram = has("--exec") || has("--exec-json") || has("--passphrase-command")
-			d.HasOwnSource = has("--passphrase-file") || has("--passphrase-command")
-		}
+// Renewed returns the installed definition as this release needs it. It keeps the flags, the
+// handler and what the user has edited.
+func (s Service) Renewed(r Renewal) (string, error) {
+	old, err := os.ReadFile(s.Path())
+	if err != nil {
+		return "", fault.Wrap(fault.StorageFailed, err)
 	}
-	return d
+	if !isOtherBinary(s.Parse(string(old)).Program(), r.Program) {
+		r.Program = ""
+	}
+	r.stopTimeout = s.StopTimeout()
+	return s.renew(string(old), r)
 }
 
-// Renew updates an installed service, keeps its command line, and starts it now and at
-// every login. If l.RunsProgram is set, a sandboxed unit loses its sandbox, and gets the
-// umask and the variables of l that it lacks. Renew uses no other field of l.
-func Renew(ctx context.Context, m Manager, l Listener) error {
-	if _, ok := m.(systemd); ok {
-		old, err := os.ReadFile(m.Path())
-		if err != nil {
-			return fault.Wrap(fault.StorageFailed, err)
-		}
-		unit, err := renewUnit(string(old), l)
-		if err != nil {
-			return err
-		}
-		if err := writeDefinition(m.Path(), unit); err != nil {
-			return err
-		}
+// isOtherBinary reports whether the installed program is missing, or is a binary other than
+// current. A script, or a name that the manager looks up, is the user's choice.
+func isOtherBinary(installed, current string) bool {
+	self, err := os.Stat(current)
+	if err != nil || !filepath.IsAbs(installed) {
+		return false
 	}
-	return m.Start(ctx)
+	f, err := os.Open(installed)
+	if err != nil {
+		return true
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	start, _ := io.ReadAll(io.LimitReader(f, 2)) // an unreadable file is no script
+	return err == nil && !os.SameFile(info, self) && string(start) != "#!"
+}
+
+// Outdated says why the service of d does not run the current binary of ace, or returns "".
+func (d Definition) Outdated(state State, current string) string {
+	program := d.Program()
+	if !filepath.IsAbs(program) {
+		return ""
+	}
+	info, err := os.Stat(program)
+	if err != nil {
+		return "cannot start again, because its program is missing: " + termtext.Line(program)
+	}
+	if self, err := os.Stat(current); err == nil && self.Size() != info.Size() && isOtherBinary(program, current) {
+		return "runs another version of ace: " + termtext.Line(program)
+	}
+	if changed, _ := sysinfo.ChangedAt(program); state.Phase == Running && state.Since > 0 && changed > state.Since {
+		return "still runs a binary that has been replaced"
+	}
+	return ""
+}
+
+func (s systemd) renew(text string, r Renewal) (string, error) {
+	if r.Program != "" {
+		old, _ := execStart([]string{s.Parse(text).Program()}) // a failure matches nothing
+		next, err := execStart([]string{r.Program})
+		if err != nil {
+			return "", err
+		}
+		text = strings.Replace(text, "\nExecStart="+old+" ", "\nExecStart="+next+" ", 1)
+	}
+	return renewUnit(raiseSeconds(text, `(?m)^TimeoutStopSec=(\d+)$`, r.stopTimeout), r.Listener)
+}
+
+func (d launchd) renew(text string, r Renewal) (string, error) {
+	if r.Program != "" {
+		text = strings.Replace(text, xmlElement("string", d.Parse(text).Program()), xmlElement("string", r.Program), 1)
+	}
+	return raiseSeconds(text, `<key>ExitTimeOut</key>\s*<integer>(\d+)<`, r.stopTimeout), nil
+}
+
+// raiseSeconds raises the number in the group of pattern to least. It keeps 0, which both
+// managers read as no limit.
+func raiseSeconds(text, pattern string, least time.Duration) string {
+	at := regexp.MustCompile(pattern).FindStringSubmatchIndex(text)
+	if at == nil {
+		return text
+	}
+	want := int(least / time.Second)
+	if seconds, _ := strconv.Atoi(text[at[2]:at[3]]); seconds == 0 || seconds >= want {
+		return text
+	}
+	return text[:at[2]] + strconv.Itoa(want) + text[at[3]:]
 }
 
 func renewUnit(old string, l Listener) (string, error) {
-	unconfine := l.RunsProgram && parseUnit(old).Sandboxed
+	unconfine := l.RunsProgram && systemd{}.Parse(old).Sandboxed
 	var unit strings.Builder
 	for line := range strings.Lines(old) {
 		switch {

@@ -21,8 +21,9 @@ SystemCallFilter=@system-service
 `
 
 func TestRenewKeepsTheCommandAndRemovesTheSandbox(t *testing.T) {
-	if got := parseUnit(confinedUnit); got != (Definition{"/w 100%", true, true, true, true}) {
-		t.Errorf("before: %+v", got)
+	parseUnit := systemd{}.Parse
+	if d := parseUnit(confinedUnit); d.Dir != "/w 100%" || !d.NeedsDir || !d.Sandboxed || !d.RunsProgram() || !d.HasOwnSource() {
+		t.Errorf("before: %+v", d)
 	}
 	l := Listener{RunsProgram: true, Env: []string{"PATH=/new", "TZ=UTC"}, Umask: new(0o22)}
 	want, _, _ := strings.Cut(strings.Replace(confinedUnit, "=/w 100", "=-/w 100", 1), "UMask")
@@ -40,8 +41,9 @@ func TestRenewKeepsTheCommandAndRemovesTheSandbox(t *testing.T) {
 func FuzzRenewUnit(f *testing.F) {
 	f.Add(confinedUnit)
 	f.Fuzz(func(t *testing.T, old string) {
+		launchd{}.Parse(old).Changes(systemd{}.Parse(old))
 		unit, err := renewUnit(old, Listener{RunsProgram: true})
-		if err != nil || parseUnit(unit).RunsProgram != parseUnit(old).RunsProgram {
+		if err != nil || (systemd{}).Parse(unit).RunsProgram() != (systemd{}).Parse(old).RunsProgram() {
 			t.Fatalf("the command line changed: %v: %q", err, unit)
 		}
 	})

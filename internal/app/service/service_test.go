@@ -54,29 +54,42 @@ func TestCronLinePassesArgumentsUnchanged(t *testing.T) {
 	}
 }
 
-// launchd runs only on macOS, so a script stands in for launchctl.
-func TestLaunchdAgent(t *testing.T) {
+// fakeLaunchd returns the agent ace-x. launchd runs only on macOS, so a script stands in for
+// launchctl. It reports this process as the running agent.
+func fakeLaunchd(t *testing.T) launchd {
 	home := t.TempDir()
 	script := `#!/bin/sh
 case $1:$2 in
 bootstrap:*) test ! -e "$HOME/loaded" && test -s "$3" && touch "$HOME/loaded";;
 print-disabled:*) echo '"ace-x" => disabled';;
 bootout:*) rm "$HOME/loaded";;
-print:*/ace-x) test -e "$HOME/loaded" && echo 'state = running';;
+print:*/ace-x) test -e "$HOME/loaded" && echo 'state = running' && echo "pid = $PPID";;
 esac`
 	if err := os.WriteFile(filepath.Join(home, "launchctl"), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", home+":"+os.Getenv("PATH"))
-	d := launchd{User{Home: home, Env: []string{"HOME=" + home}}, "ace-x"}
+	return launchd{User{Home: home, Env: []string{"HOME=" + home}}, "ace-x"}
+}
+
+func start(t *testing.T, m Manager, l Listener) {
+	t.Helper()
+	text, err := m.ListenerText(l)
+	must(t, err)
+	must(t, Define(m, text))
+	must(t, m.Start(t.Context()))
+}
+
+func TestLaunchdAgent(t *testing.T) {
+	d := fakeLaunchd(t)
 	l := Listener{Program: "/bin/ace", PassphraseFile: "/p w", Handler: append([]string{"two\nlines"}, awkward...), Dir: "/w", Env: []string{"A=b=c"}}
 	running := func() bool {
 		state, err := d.State(t.Context())
 		return err == nil && state.Phase == Running
 	}
 	for range 2 { // the second replaces the first
-		if err := d.Install(t.Context(), l); err != nil || !running() {
-			t.Fatalf("the agent is not running: %v", err)
+		if start(t, d, l); !running() {
+			t.Fatal("the agent is not running")
 		}
 	}
 	if state, err := d.State(t.Context()); !state.Disabled {

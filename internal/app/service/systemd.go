@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // systemd manages a user unit.
@@ -30,16 +31,9 @@ func (s systemd) Available(ctx context.Context) bool {
 	return s.systemctl(ctx, "show", "--property=Version") == nil
 }
 
-func (s systemd) Install(ctx context.Context, l Listener) error {
-	unit, err := l.Unit("")
-	if err != nil {
-		return err
-	}
-	if err := writeDefinition(s.Path(), unit); err != nil {
-		return err
-	}
-	return s.Start(ctx)
-}
+func (s systemd) ListenerText(l Listener) (string, error) { return l.Unit("") }
+
+func (s systemd) Stop(ctx context.Context) error { return s.systemctl(ctx, "stop", s.unit) }
 
 func (s systemd) Start(ctx context.Context) error {
 	// The path also works if the manager has another XDG_CONFIG_HOME.
@@ -70,7 +64,7 @@ func (s systemd) revert(ctx context.Context, to State) error {
 }
 
 func (s systemd) State(ctx context.Context) (State, error) {
-	out, err := s.run(ctx, "systemctl", "--user", "show", "--property=ActiveState,SubState,ExecMainCode,ExecMainStatus,StatusText", s.unit)
+	out, err := s.run(ctx, "systemctl", "--user", "show", "--property=ActiveState,SubState,ExecMainCode,ExecMainStatus,ExecMainStartTimestamp,StatusText", s.unit)
 	if err != nil {
 		return State{}, err
 	}
@@ -86,6 +80,7 @@ func systemdState(text string) (s State) {
 	switch {
 	case p["ActiveState"] == "active":
 		s.Phase, s.Locked = Running, p["StatusText"] == LockedStatus
+		s.Since = unixTime("Mon 2006-01-02 15:04:05 UTC", p["ExecMainStartTimestamp"])
 	case strings.HasPrefix(p["SubState"], "auto-restart"):
 		s.Phase = Restarting
 	case p["ActiveState"] == "activating":
@@ -118,4 +113,13 @@ func (s systemd) Uninstall(ctx context.Context) error {
 	}
 	_ = s.systemctl(ctx, "reset-failed", s.unit) // fails unless the unit has failed
 	return s.systemctl(ctx, "daemon-reload")
+}
+
+// unixTime parses a time in UTC, and returns 0 if it has another layout.
+func unixTime(layout, text string) int64 {
+	t, err := time.Parse(layout, strings.TrimSpace(text))
+	if err != nil {
+		return 0
+	}
+	return t.Unix()
 }

@@ -80,7 +80,7 @@ func unitVariable(v string) (string, error) {
 // execStart returns the value of ExecStart for a program and its arguments.
 func execStart(words []string) (string, error) {
 	if strings.ContainsAny(words[0], `"'\$`) { // systemd refuses or misreads these in the first word
-		words = append([]string{"/bin/sh", "-c", `exec "$0" "$@"`}, words...)
+		words = append([]string{"/bin/sh", "-c", execProgram}, words...)
 	}
 	return unitLine(words)
 }

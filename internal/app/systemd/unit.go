@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"maps"
@@ -61,6 +62,15 @@ func FindService(name, unitPath string) *Service {
 	return s
 }
 
+// ParseService returns the command line and the Environment settings in the text of one unit.
+func ParseService(text string) *Service {
+	s, values := &Service{Env: map[string]string{}}, map[string][]string{}
+	addAssignments(text, values)
+	delete(values, "EnvironmentFile")
+	s.apply(values)
+	return s
+}
+
 // readFile reads a unit file or an environment file. A link to /dev/null masks a file,
 // which then counts as empty.
 func readFile(path string) ([]byte, error) {
@@ -70,13 +80,17 @@ func readFile(path string) ([]byte, error) {
 	return userinput.ReadRegular(path, maxFileBytes)
 }
 
-// readUnit adds the assignments of a file's [Service] section to values. An empty
-// assignment clears the earlier ones.
 func (s *Service) readUnit(path string, values map[string][]string) {
 	text, err := readFile(path)
 	s.Unreadable = errors.Join(s.Unreadable, err)
+	addAssignments(string(text), values)
+}
+
+// addAssignments adds the assignments of a unit's [Service] section to values. An empty
+// assignment clears the earlier ones.
+func addAssignments(text string, values map[string][]string) {
 	section := ""
-	for _, line := range lines(string(text)) {
+	for _, line := range lines(text) {
 		key, value, _ := strings.Cut(line, "=")
 		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 		switch {
@@ -100,9 +114,9 @@ func (s *Service) apply(values map[string][]string) {
 	}
 	expand := strings.NewReplacer(pairs...).Replace
 	for _, command := range values["ExecStart"] {
-		s.Args = words(expand(command))
+		s.Args = words(strings.ReplaceAll(expand(command), "$$", "$"), controlEscapes)
 	}
-	for _, assignment := range words(expand(strings.Join(values["Environment"], " "))) {
+	for _, assignment := range words(expand(strings.Join(values["Environment"], " ")), controlEscapes) {
 		if name, value, ok := strings.Cut(assignment, "="); ok {
 			s.Env[name] = value
 		}
@@ -137,26 +151,30 @@ func lines(text string) (all []string) {
 	return all
 }
 
-// words splits text at white space outside quotes, and removes the quotes.
-func words(text string) (all []string) {
+// controlEscapes are the escapes of a unit that stand for another character.
+var controlEscapes = map[rune]rune{'n': '\n', 'r': '\r', 't': '\t'}
+
+// words splits text at white space outside quotes, and removes the quotes. A backslash
+// escapes the next character, which is then replaced if it is in escapes.
+func words(text string, escapes map[rune]rune) (all []string) {
 	var word strings.Builder
 	var quote rune
-	escaped := false
+	escaped, quoted := false, false
 	for _, r := range text + " " {
 		switch {
 		case escaped:
-			word.WriteRune(r)
+			word.WriteRune(cmp.Or(escapes[r], r))
 			escaped = false
 		case r == '\\':
 			escaped = true
-		case r == quote:
+		case quote != 0 && r == quote:
 			quote = 0
 		case quote == 0 && (r == '"' || r == '\''):
-			quote = r
+			quote, quoted = r, true
 		case quote != 0 || !unicode.IsSpace(r):
 			word.WriteRune(r)
-		case word.Len() > 0:
-			all = append(all, word.String())
+		case word.Len() > 0 || quoted:
+			all, quoted = append(all, word.String()), false
 			word.Reset()
 		}
 	}
@@ -166,7 +184,7 @@ func words(text string) (all []string) {
 // unquote returns the value of a line in an environment file.
 func unquote(value string) string {
 	if strings.HasPrefix(value, `"`) || strings.HasPrefix(value, "'") {
-		return strings.Join(words(value), " ")
+		return strings.Join(words(value, nil), " ")
 	}
 	return value
 }

@@ -42,7 +42,7 @@ func agentRights() map[AgentRight]string {
 			identity export with secret, identity move, identity passphrase, identity recover, identity rename,
 			identity rotate, identity relay add, identity relay remove, identity relay trust,
 			token revoke, agent forget, service uninstall, service uninstall api, wake set, wake clear, custody erase,
-			web revoke, service uninstall web,
+			web revoke, service uninstall web, service renew,
 			relay allow, relay disallow, relay ban, relay unban, relay invite, relay uninvite, relay drain,
 			relay handle release, relay handle reserve, relay id purge, relay id resume, relay id suspend,
 			relay quota set, relay backup, relay migrate, relay reset, relay restore, relay install, relay uninstall`,

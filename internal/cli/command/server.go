@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,10 +32,6 @@ type Server struct {
 	AddFlags func(*cobra.Command) (arguments func() ([]string, error))
 }
 
-func (a *Invocation) serverManager(identity string, s Server) service.Manager {
-	return a.findService(serviceName(identity, a.DataDir()) + "-" + s.Name)
-}
-
 // ServerResult is the state of a server's service.
 type ServerResult struct {
 	Identity  string  `json:"identity"`
@@ -45,38 +42,33 @@ type ServerResult struct {
 	Problem   *string `json:"problem"` // why an installed service does not serve; otherwise null
 	Path      *string `json:"path"`    // the file that defines the service; null if it is not installed
 	Logs      *string `json:"logs"`    // a command that shows its output; likewise
+
+	Flags    string           `json:"flags,omitempty"` // the chosen flags, for people
+	Warnings []ServiceWarning `json:"warnings,omitempty"`
 }
 
 // Render writes the state.
 func (r ServerResult) Render(p *view.Page) {
-	p.Row("server", r.Server)
-	ServiceResult{Identity: r.Identity, Manager: r.Manager, Installed: r.Installed, Running: r.Running, Problem: r.Problem, Path: r.Path, Logs: r.Logs}.Render(p)
-}
-
-// HasServer reports whether the service of a server is installed. It runs no program.
-func (a *Invocation) HasServer(identity string, s Server) bool {
-	return service.Installed(a.serverManager(identity, s))
+	if !p.TTY {
+		p.Row("server", r.Server)
+	}
+	ServiceResult{
+		Identity: r.Identity, Manager: r.Manager, Installed: r.Installed, Running: r.Running, Problem: r.Problem,
+		Path: r.Path, Logs: r.Logs, Flags: r.Flags, Warnings: r.Warnings, role: service.Role(r.Server),
+	}.Render(p)
 }
 
 // ServerState returns the state of a server's service.
 func (a *Invocation) ServerState(ctx context.Context, identity string, s Server) ServerResult {
-	m := a.serverManager(identity, s)
-	r := ServerResult{Identity: identity, Server: s.Name, Installed: service.Installed(m)}
-	state, err := m.State(ctx)
-	if err == nil {
-		r.Manager, r.Running = new(m.Kind()), state.Phase == service.Running
-	}
-	if !r.Installed {
-		return r
-	}
-	r.Path, r.Logs, r.Problem = new(m.Path()), new(m.Logs()), view.OrNull(state.Problem())
-	switch {
-	case err != nil:
-		r.Problem = new(m.Kind() + " does not answer in this session")
-	case state.Locked:
+	r := a.stateOf(ctx, a.Service(service.Role(s.Name), identity))
+	if r.Installed && r.locked {
 		r.Problem = new("the server is waiting for " + a.CommandLine(identity, "unlock"))
+		r.Warnings = r.Warnings[1:] // the first one says the same
 	}
-	return r
+	return ServerResult{
+		Identity: identity, Server: s.Name, Manager: r.Manager, Installed: r.Installed, Running: r.Running, Problem: r.Problem,
+		Path: r.Path, Logs: r.Logs, Flags: r.Flags, Warnings: r.Warnings,
+	}
 }
 
 // InstallServer installs and starts the service of a server, with the given arguments.
@@ -86,10 +78,8 @@ func (a *Invocation) InstallServer(ctx context.Context, id *app.Identity, s Serv
 		return err
 	}
 	l.Server, l.Options = s.Command, arguments
-	limited, cancel := a.Deadline(ctx)
-	defer cancel()
-	m := a.serverManager(id.Name, s)
-	if !m.Available(limited) {
+	m := a.Service(service.Role(s.Name), id.Name)
+	if !a.managerAnswers(ctx, m) {
 		words := slices.Concat(s.Command, arguments)
 		for i := range words {
 			words[i] = view.ShellQuote(words[i])
@@ -103,19 +93,13 @@ func (a *Invocation) InstallServer(ctx context.Context, id *app.Identity, s Serv
 	if err := a.checkServicePassphrase(ctx, id); err != nil {
 		return err
 	}
-	ctx, cancel = a.Deadline(ctx) // a passphrase command may have taken long
-	defer cancel()
-	before, err := m.State(ctx)
-	if err != nil {
-		return ServiceError(err, "run the command again")
-	}
-	return a.tryService(ctx, m, before, func() error { return m.Install(ctx, l) }, m.State)
+	return a.install(ctx, m, l)
 }
 
 // UninstallServer stops and removes the service of a server. It fails, and changes nothing,
 // if the service may be running and cannot be stopped.
 func (a *Invocation) UninstallServer(ctx context.Context, identity string, s Server) error {
-	m := a.serverManager(identity, s)
+	m := a.Service(service.Role(s.Name), identity)
 	switch state, err := m.State(ctx); {
 	case !service.Installed(m) && state.Phase == service.Stopped:
 		return nil
@@ -176,5 +160,14 @@ func (a *Invocation) RunServer(ctx context.Context, run func(s *app.Session, rea
 	if err = run(s, func() { manager.Notify("READY=1\nSTATUS=serving") }); waits(err) {
 		return RestartToWait(err)
 	}
-	return err
+	return RestartIfBusy(manager, err)
+}
+
+// RestartIfBusy gives the error of a port that is in use a status after which systemd starts the
+// service again. Started by hand, the command keeps the status of invalid usage.
+func RestartIfBusy(manager systemd.Manager, err error) error {
+	if manager.Socket == "" || !errors.Is(err, syscall.EADDRINUSE) {
+		return err
+	}
+	return &apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.ServiceFailed, Err: err}
 }

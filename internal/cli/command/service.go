@@ -2,26 +2,19 @@ package command
 
 import (
 	"context"
-	"crypto/sha256"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
-	"github.com/ace-toolkit/ace/internal/app/receiver"
 	"github.com/ace-toolkit/ace/internal/app/service"
 	"github.com/ace-toolkit/ace/internal/app/view"
-	"github.com/ace-toolkit/ace/internal/base/backoff"
 	"github.com/ace-toolkit/ace/internal/sys/unlock"
-	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
 // NewListener describes a listener that uses the identity, configuration, network and
@@ -76,14 +69,9 @@ func selector(dataDir, identity string) []string {
 	return []string{"--home", dataDir, "--as", identity}
 }
 
-// programVariables returns the variables by which a handler or a passphrase command finds
-// its programs, locale and data. Other variables may hold secrets, which a service
-// manager would show.
+// programVariables returns this command's values of [service.ProgramVariables].
 func (a *Invocation) programVariables() (variables []string) {
-	for _, name := range []string{
-		"PATH", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "VIRTUAL_ENV", "GNUPGHOME", "PASSWORD_STORE_DIR",
-		"XDG_DATA_HOME", "ACE_HOME", "ACE_CONFIG", "ACE_AS", "ACE_ALLOW_LOOPBACK",
-	} {
+	for _, name := range service.ProgramVariables() {
 		if value := a.IO.Env(name); value != "" {
 			variables = append(variables, name+"="+value)
 		}
@@ -102,174 +90,28 @@ func currentUmask() *int {
 	return new(int(mask))
 }
 
-// serviceName returns the name of the service of an identity or a relay. It has a digest of
-// the data folder, because each folder can have an identity of the same name.
-func serviceName(name, dataDir string) string {
-	dir, _ := filepath.Abs(dataDir) // installing reports a failure
-	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
-		dir = resolved
-	}
-	digest := sha256.Sum256([]byte(dir))
-	return fmt.Sprintf("ace-%s-%x", name, digest[:3])
-}
-
-// ServiceManager returns the manager of an identity's service.
-func (a *Invocation) ServiceManager(identity string) service.Manager {
-	return a.findService(serviceName(identity, a.DataDir()))
-}
-
-// RelayServiceManager returns the manager of the user's service for the relay in a folder.
-func (a *Invocation) RelayServiceManager(data string) service.Manager {
-	return a.findService(serviceName("relay", data))
-}
-
-func (a *Invocation) findService(name string) service.Manager {
+// ServiceUser returns the account whose services this command manages.
+func (a *Invocation) ServiceUser() service.User {
 	home := a.IO.Env("HOME")
 	if !filepath.IsAbs(home) {
 		home = app.AccountHome()
 	}
-	return service.Find(service.User{Home: home, ConfigDir: a.ConfigDir(), Env: a.IO.Variables()}, name)
+	return service.User{Home: home, ConfigDir: a.ConfigDir(), Env: a.IO.Variables()}
+}
+
+// Service returns one of an identity's services.
+func (a *Invocation) Service(role service.Role, identity string) service.Service {
+	return a.ServiceUser().Service(role, identity, a.DataDir())
+}
+
+// RelayService returns the user's service for the relay in a folder.
+func (a *Invocation) RelayService(data string) service.Service {
+	return a.ServiceUser().Service(service.RoleRelay, "", data)
 }
 
 // Cron returns the source of an identity's crontab entries.
 func (a *Invocation) Cron(identity string) service.Cron {
-	return service.Cron{Script: filepath.Join(a.ConfigDir(), "ace", "cron", serviceName(identity, a.DataDir())+".sh")}
-}
-
-// ServiceResult is the state of an identity's background service.
-type ServiceResult struct {
-	Identity  string  `json:"identity"`
-	Manager   *string `json:"manager"` // systemd or launchd; null if neither is running for this user
-	Installed bool    `json:"installed"`
-	Running   bool    `json:"running"`
-	Problem   *string `json:"problem"` // why an installed service is not running; otherwise null
-	Path      *string `json:"path"`    // the file that defines the service; null if it is not installed
-	Logs      *string `json:"logs"`    // a command that shows its output; likewise
-	Cron      *string `json:"cron"`    // a crontab line to use instead; null if there is a manager, or if only an install can make it
-
-	Warnings []ServiceWarning `json:"warnings,omitempty"`
-}
-
-// ServiceWarning is a fault in how a service is installed, or a step that it waits for.
-// The service may be running.
-type ServiceWarning struct {
-	Problem string `json:"problem"`
-	Advice  string `json:"advice"`
-}
-
-// String returns the problem and the advice.
-func (w ServiceWarning) String() string { return w.Problem + "; " + w.Advice }
-
-// serviceWarnings checks the definition of an installed service.
-func (a *Invocation) serviceWarnings(m service.Manager, identity string, state service.State) (warnings []ServiceWarning) {
-	renew := "run " + a.CommandLine(identity, "service install --renew")
-	if state.Locked {
-		warnings = append(warnings, ServiceWarning{"the background service is waiting for ace unlock, and receives nothing until then", "run " + a.CommandLine(identity, "unlock")})
-	}
-	if state.Disabled {
-		warnings = append(warnings, ServiceWarning{"the background service is disabled, so it does not start at the next login", renew})
-	}
-	d := service.Read(m)
-	if d.Sandboxed && a.runsProgram(d, identity) {
-		warnings = append(warnings, ServiceWarning{"the sandbox of the background service confines your handler or passphrase command", renew})
-	}
-	if _, err := os.Stat(d.Dir); filepath.IsAbs(d.Dir) && errors.Is(err, os.ErrNotExist) {
-		advice := "restore it, or run " + a.CommandLine(identity, "service install") + " with the same flags in another folder"
-		if d.NeedsDir {
-			advice += "; to start without it, " + renew
-		}
-		warnings = append(warnings, ServiceWarning{"the working folder of the background service is missing: " + termtext.Line(d.Dir), advice})
-	}
-	return warnings
-}
-
-// runsProgram reports whether an installed service runs a handler or a passphrase command.
-func (a *Invocation) runsProgram(d service.Definition, identity string) bool {
-	return d.RunsProgram || !d.HasOwnSource && len(a.ConfiguredSource(identity).Command) > 0
-}
-
-// Render writes the state, or the line for cron.
-func (r ServiceResult) Render(p *view.Page) {
-	if r.Cron != nil {
-		p.Say("neither systemd nor launchd runs services for you here; instead, add this line with crontab -e:")
-		fmt.Fprintln(p.W, *r.Cron)
-		return
-	}
-	p.Row("identity", r.Identity)
-	p.Row("manager", view.OrDash(r.Manager))
-	p.Row("installed", view.YesNo(r.Installed))
-	p.Row("running", view.YesNo(r.Running))
-	if r.Installed {
-		p.Row("file", *r.Path)
-		p.Row("logs", *r.Logs)
-	}
-	if r.Problem != nil {
-		p.Row("problem", *r.Problem)
-	}
-	for _, w := range r.Warnings {
-		p.Row("warning", w.String())
-	}
-}
-
-// ServiceState returns the state of an identity's service, without a line for cron.
-func (a *Invocation) ServiceState(ctx context.Context, identity string) ServiceResult {
-	m := a.ServiceManager(identity)
-	r := ServiceResult{Identity: identity, Installed: service.Installed(m)}
-	if r.Installed {
-		r.Path, r.Logs = new(m.Path()), new(m.Logs())
-	}
-	state, err := a.serviceState(ctx, m, identity)
-	if r.Installed {
-		r.Warnings = a.serviceWarnings(m, identity, state)
-	}
-	switch {
-	case err == nil:
-		r.Manager, r.Running = new(m.Kind()), state.Phase == service.Running
-		if r.Installed {
-			r.Problem = view.OrNull(state.Problem())
-		}
-	case !r.Installed:
-	case a.listener(identity) != nil: // a session without a bus, such as sudo, sees only the lock
-		r.Running = true
-	default:
-		r.Problem = new("the background service is not running, and " + m.Kind() + " does not answer in this session")
-	}
-	return r
-}
-
-// serviceState is the manager's state, except that a process which does not receive yet
-// counts as starting. launchd has no notion of readiness.
-func (a *Invocation) serviceState(ctx context.Context, m service.Manager, identity string) (service.State, error) {
-	state, err := m.State(ctx)
-	if state.Phase == service.Running && m.Kind() == "launchd" && a.listener(identity) == nil {
-		state.Phase = service.Starting
-	}
-	return state, err
-}
-
-// listener returns the process that listens for an identity, or nil.
-func (a *Invocation) listener(identity string) *fault.Holder {
-	s := receiver.Read(filepath.Join(a.IdentityDir(identity), app.StoreFile), a.Now())
-	if s == nil || !receiver.IsListener(&s.Holder) {
-		return nil
-	}
-	return &s.Holder
-}
-
-// ServiceProblem describes why an identity's installed service is not running, or returns
-// "". It also returns the service's warnings. It runs no program if the service is not
-// installed.
-func (a *Invocation) ServiceProblem(ctx context.Context, identity string) (string, []ServiceWarning) {
-	if !service.Installed(a.ServiceManager(identity)) {
-		return "", nil
-	}
-	ctx, cancel := a.Deadline(ctx)
-	defer cancel()
-	r := a.ServiceState(ctx, identity)
-	if r.Problem != nil {
-		return *r.Problem, r.Warnings
-	}
-	return "", r.Warnings
+	return service.Cron{Script: filepath.Join(a.ConfigDir(), "ace", "cron", service.Name(identity, a.DataDir())+".sh")}
 }
 
 // InstallService installs and starts a listener. Without a service manager it starts
@@ -281,33 +123,52 @@ func (a *Invocation) InstallService(ctx context.Context, id *app.Identity, l ser
 	if err := a.checkServicePassphrase(ctx, id); err != nil {
 		return ServiceResult{}, err
 	}
-	ctx, cancel := a.Deadline(ctx)
-	defer cancel()
-	m := a.ServiceManager(id.Name)
-	if !m.Available(ctx) {
-		if err := a.checkNotListening(m, id.Name); err != nil {
-			return ServiceResult{}, err
-		}
-		line, err := a.Cron(id.Name).Prepare(l)
-		return ServiceResult{Identity: id.Name, Cron: &line}, err
+	s := a.Service(service.RoleListener, id.Name)
+	if !a.managerAnswers(ctx, s) {
+		return a.installCron(ctx, s, l)
 	}
-	return a.replaceService(ctx, m, id, func() error { return m.Install(ctx, l) })
+	if err := a.install(ctx, s, l); err != nil {
+		return ServiceResult{}, err
+	}
+	return a.ServiceState(ctx, id.Name), nil
 }
 
-// RenewService updates an installed service and keeps its flags; see [service.Renew].
-func (a *Invocation) RenewService(ctx context.Context, id *app.Identity) (ServiceResult, error) {
+func (a *Invocation) managerAnswers(ctx context.Context, m service.Manager) bool {
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	m := a.ServiceManager(id.Name)
-	if !service.Installed(m) {
-		return ServiceResult{}, apperr.Hintf(apperr.Usagef("%s has no service to renew", id.Name), "run %s", a.CommandLine(id.Name, "service install"))
+	return m.Available(ctx)
+}
+
+// install defines and starts one of an identity's services.
+func (a *Invocation) install(ctx context.Context, s service.Service, l service.Listener) error {
+	text, err := s.ListenerText(l)
+	if err != nil {
+		return err
 	}
-	if !m.Available(ctx) {
-		return ServiceResult{}, ServiceError(fmt.Errorf("%s does not answer in this session", m.Kind()),
-			"run the command in a login session of this user, without su or sudo")
+	if err := a.ReviewService(ctx, s, text); err != nil {
+		return err
 	}
-	l := service.Listener{RunsProgram: a.runsProgram(service.Read(m), id.Name), Env: a.programVariables(), Umask: currentUmask()}
-	return a.replaceService(ctx, m, id, func() error { return service.Renew(ctx, m, l) })
+	ctx, cancel := a.Deadline(ctx)
+	defer cancel()
+	before, err := s.State(ctx)
+	if err != nil {
+		return ServiceError(err, "run the command again")
+	}
+	return a.ChangeService(ctx, ServiceChange{Service: s, Before: before, Text: text})
+}
+
+func (a *Invocation) installCron(ctx context.Context, s service.Service, l service.Listener) (ServiceResult, error) {
+	if err := checkNotListening(s); err != nil {
+		return ServiceResult{}, err
+	}
+	cron := a.Cron(s.Identity)
+	if cron.HasHandler() && len(l.Handler) == 0 {
+		if err := a.confirmNoHandler(ctx, "in "+cron.Script); err != nil {
+			return ServiceResult{}, err
+		}
+	}
+	line, err := cron.Prepare(l)
+	return ServiceResult{Identity: s.Identity, Cron: &line}, err
 }
 
 // checkServicePassphrase fails unless the source that a service would use opens the keys.
@@ -332,76 +193,14 @@ func (a *Invocation) checkServicePassphrase(ctx context.Context, id *app.Identit
 	return nil
 }
 
-// replaceService is [Invocation.tryService] for the listener.
-func (a *Invocation) replaceService(ctx context.Context, m service.Manager, id *app.Identity, install func() error) (ServiceResult, error) {
-	before, err := m.State(ctx)
-	if err != nil {
-		return ServiceResult{}, ServiceError(err, "run the command again")
-	}
-	// The service could not start beside another listener, whose lock would look like its own.
-	if before.Phase == service.Stopped {
-		if h := a.listener(id.Name); h != nil {
-			return ServiceResult{}, ServiceError(fmt.Errorf("%q (pid %d) is already listening for %s", h.Command, h.PID, id.Name),
-				"stop that listener, then run the command again")
-		}
-	}
-	state := func(ctx context.Context) (service.State, error) { return a.serviceState(ctx, m, id.Name) }
-	if err := a.tryService(ctx, m, before, install, state); err != nil {
-		return ServiceResult{}, err
-	}
-	return a.ServiceState(ctx, id.Name), nil
-}
-
-// tryService calls install and waits until state reports that the service runs. Otherwise it
-// restores the service to what it was before.
-func (a *Invocation) tryService(ctx context.Context, m service.Manager, before service.State, install func() error, state func(context.Context) (service.State, error)) error {
-	previous := service.Save(m, before)
-	err := install()
-	if err == nil {
-		err = awaitService(ctx, state)
-	}
-	if err == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout) // ctx may have expired
-	defer cancel()
-	switch tried, failed := previous.Restore(ctx); {
-	case failed != nil:
-		a.Warn("the previous service could not be restored: %v", failed)
-	case tried:
-		a.Warn("the new service did not start, so the previous one was restored")
-	}
-	return ServiceError(err, "see why: "+m.Logs())
-}
-
-// restoreTimeout gives the failed service 30 seconds to stop, and the previous one as long
-// to start.
-const restoreTimeout = time.Minute
-
-// startPoll is how often InstallService checks a service that is starting.
-const startPoll = 100 * time.Millisecond
-
-// awaitService waits while a service is starting, and fails unless it then runs.
-func awaitService(ctx context.Context, read func(context.Context) (service.State, error)) error {
-	for {
-		state, err := read(ctx)
-		if err != nil || state.Phase == service.Running {
-			return err
-		}
-		if state.Phase != service.Starting || backoff.Sleep(ctx, startPoll) != nil {
-			return errors.New(state.Problem())
-		}
-	}
-}
-
 // UninstallService stops and removes an identity's service, also if only its file is gone,
 // and removes its entries from the user's crontab.
 // It fails, and changes nothing, if the service may be running and cannot be stopped.
 func (a *Invocation) UninstallService(ctx context.Context, identity string) error {
-	m := a.ServiceManager(identity)
+	m := a.Service(service.RoleListener, identity)
 	state, err := m.State(ctx)
 	if err != nil {
-		if err := a.checkNotListening(m, identity); err != nil {
+		if err := checkNotListening(m); err != nil {
 			return err
 		}
 	}
@@ -423,8 +222,8 @@ func (a *Invocation) UninstallService(ctx context.Context, identity string) erro
 }
 
 // checkNotListening fails if the service of a manager that does not answer may be running.
-func (a *Invocation) checkNotListening(m service.Manager, identity string) error {
-	h := a.listener(identity)
+func checkNotListening(m service.Service) error {
+	h := m.Listener()
 	if h == nil || !service.Installed(m) {
 		return nil
 	}
@@ -460,9 +259,7 @@ func (a *Invocation) checkUnattended(ctx context.Context, id *app.Identity) erro
 	if err != nil || !sealed || a.Options.Passphrase.Given() || s.Entry != "" || s.Given() || len(s.Command) > 0 {
 		return err
 	}
-	ctx, cancel := a.Deadline(ctx)
-	defer cancel()
-	if unlock.Check() == nil && a.ServiceManager(id.Name).Available(ctx) {
+	if unlock.Check() == nil && a.managerAnswers(ctx, a.Service(service.RoleListener, id.Name)) {
 		return nil // the service waits for ace unlock, which cron cannot do
 	}
 	return apperr.Hintf(apperr.Usagef("the keys of %s need a passphrase, and a service cannot ask for it", id.Name),
@@ -474,7 +271,7 @@ func (a *Invocation) checkUnattended(ctx context.Context, id *app.Identity) erro
 // if the service is installed. A failure is a warning. The caller must not be receiving as
 // a listener.
 func (a *Invocation) OfferService(ctx context.Context, id *app.Identity) {
-	m := a.ServiceManager(id.Name)
+	m := a.Service(service.RoleListener, id.Name)
 	if !a.Interactive() || a.Flags.Yes || a.Flags.JSON || service.Installed(m) {
 		return
 	}

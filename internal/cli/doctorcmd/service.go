@@ -6,20 +6,10 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/view"
 )
 
-// examineService reports a background service that is installed but not running, or
-// that is installed wrongly.
+// examineService reports each installed service that is not running, runs an outdated binary
+// or is installed wrongly. A relay's service is checked even without an identity.
 func (c *checkup) examineService(ctx context.Context) {
-	if c.id == nil {
-		return
-	}
-	problem, warnings := c.ServiceProblem(ctx, c.name)
-	for _, w := range warnings {
+	for _, w := range c.ServiceFindings(ctx, c.name) {
 		c.add(severityWarning, "service", "%s.", view.Capitalize(w.Problem)).advise("%s", w.Advice)
 	}
-	if problem == "" {
-		return
-	}
-	m := c.ServiceManager(c.name)
-	c.add(severityWarning, "service", "%s.", view.Capitalize(problem)).
-		advise("see why: %s; then start it: %s; or remove it: %s", m.Logs(), m.Restart(), c.ace("service uninstall"))
 }

@@ -147,11 +147,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	if problem := receiving.Problem(); problem != "" {
 		answer.Warnings = append(answer.Warnings, problem)
 	}
-	problem, serviceWarnings := a.ServiceProblem(ctx, answer.Name)
-	if problem != "" {
-		answer.Warnings = append(answer.Warnings, problem+"; see why: "+a.ServiceManager(answer.Name).Logs())
-	}
-	for _, w := range serviceWarnings {
+	for _, w := range a.ServiceFindings(ctx, answer.Name) {
 		answer.Warnings = append(answer.Warnings, w.String())
 	}
 	if a.UnlockWouldHelp(s.Identity()) {

@@ -2,6 +2,7 @@ package listencmd
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -13,11 +14,11 @@ import (
 
 // NewServiceCmd returns ace service, which manages the listener and the given servers.
 func NewServiceCmd(a *command.Invocation, servers ...command.Server) *cobra.Command {
-	install, status, uninstall := newServiceInstallCmd(a), newServiceStatusCmd(a, servers), newServiceUninstallCmd(a, servers)
+	install, status, uninstall := newServiceInstallCmd(a), newServiceStatusCmd(a), newServiceUninstallCmd(a)
 	for _, s := range servers {
 		addServerCmds(a, s, install, status, uninstall)
 	}
-	return a.Group(&cobra.Command{Use: "service", Short: "Receive messages in the background"}, install, status, uninstall)
+	return a.Group(&cobra.Command{Use: "service", Short: "Receive messages in the background"}, install, status, uninstall, newServiceRenewCmd(a))
 }
 
 func newServiceInstallCmd(a *command.Invocation) *cobra.Command {
@@ -26,9 +27,13 @@ func newServiceInstallCmd(a *command.Invocation) *cobra.Command {
 		Use:   "install [--notify] [--exec -- COMMAND...]",
 		Short: "Run the listener now and at every login",
 		Long: `Run ace listen for this identity now and at every login, as a systemd user
-service or a launchd agent. Run the command again to change its flags. Without
-either service manager, it starts nothing and prints a line for cron. If the
-command does not fit into a crontab, the line runs a script that ace writes.
+service or a launchd agent. Without either service manager, it starts nothing
+and prints a line for cron. If the command does not fit into a crontab, the line
+runs a script that ace writes.
+
+To change the flags, run the command again with all of them. It shows what
+changes, and asks at a terminal before it removes a handler. After an upgrade,
+run ace service renew instead.
 
 The service cannot ask for a passphrase. It uses the keyring, a configured
 source, or the --passphrase-file or --passphrase-command that you give here.
@@ -36,9 +41,7 @@ Without any of these, a systemd service waits until you run ace unlock.
 Handlers and passphrase commands run in the current folder, with your PATH,
 locale and umask.
 
-If the new service does not start, the previous one is restored. --renew keeps
-the flags of the installed service. It enables the service, and removes a
-sandbox that would confine your handler or passphrase command.
+If the new service does not start, the previous one is restored.
 
 systemd stops the service when you log out, unless you run
 loginctl enable-linger. For a system service, see ace listen unit.`,
@@ -47,7 +50,7 @@ loginctl enable-linger. For a system service, see ace listen unit.`,
 	}
 	o.addFlags(c)
 	var renew bool
-	c.Flags().BoolVar(&renew, "renew", false, "update and enable the installed service, and keep its flags")
+	c.Flags().BoolVar(&renew, "renew", false, "like ace service renew, for this listener alone and with its program")
 	return a.Leaf(c, 0, -1, []any{command.ServiceResult{}}, func(ctx context.Context, args []string) error {
 		if renew {
 			return renewService(ctx, a, c, args)
@@ -88,21 +91,43 @@ func renewService(ctx context.Context, a *command.Invocation, c *cobra.Command, 
 	return a.Print(r)
 }
 
-func newServiceStatusCmd(a *command.Invocation, servers []command.Server) *cobra.Command {
+func newServiceRenewCmd(a *command.Invocation) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "renew",
+		Short: "Update and restart all your services after an upgrade",
+		Long: `Update, enable and restart the listeners, API servers, web pages and relays that
+you have installed as services, for all your identities. Each keeps its flags
+and its handler, and runs this ace binary from now on. A service loses a sandbox
+that would confine your handler or passphrase command.
+
+If one service does not start, the others still do, and the command exits with
+30. Restart a system service with systemctl instead.`,
+	}
+	return a.Leaf(c, 0, 0, []any{command.RenewedServices{}}, func(ctx context.Context, _ []string) error {
+		r, err := a.RenewServices(ctx)
+		if err != nil {
+			return err
+		}
+		if err := a.Print(r); err != nil || !slices.ContainsFunc(r.Services, func(s command.RenewedService) bool { return s.Problem != nil }) {
+			return err
+		}
+		return &command.Reported{Status: apperr.ExitLocal}
+	})
+}
+
+func newServiceStatusCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show whether the service is installed and running",
-		Long: `Show whether this identity's service is installed and running, and where its
-logs are. For the state of its connection, see ace status.`,
+		Long: `Show whether this identity's service is installed and running, which flags it
+has and where its logs are. For the state of its connection, see ace status.`,
 	}
 	return a.Leaf(c, 0, 0, []any{command.ServiceResult{}}, func(ctx context.Context, _ []string) error {
 		id, err := a.CurrentIdentity()
 		if err != nil {
 			return err
 		}
-		ctx, cancel := a.Deadline(ctx)
-		defer cancel()
-		mentionServers(a, servers, id.Name, "status")
+		mentionOthers(a, id.Name, "status")
 		r := a.ServiceState(ctx, id.Name)
 		if r.Manager == nil && !r.Installed {
 			if r.Cron, err = cronLine(a, id); err != nil {
@@ -126,7 +151,7 @@ func cronLine(a *command.Invocation, id *app.Identity) (*string, error) {
 	return &line, nil
 }
 
-func newServiceUninstallCmd(a *command.Invocation, servers []command.Server) *cobra.Command {
+func newServiceUninstallCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "uninstall",
 		Short: "Stop and remove the service",
@@ -148,7 +173,7 @@ For an identity that you have renamed or destroyed, give its former name with
 		if err := a.UninstallService(ctx, name); err != nil {
 			return err
 		}
-		mentionServers(a, servers, name, "uninstall")
+		mentionOthers(a, name, "uninstall")
 		return a.Print(a.ServiceState(ctx, name))
 	})
 }

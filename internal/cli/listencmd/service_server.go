@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/service"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
@@ -15,8 +17,6 @@ import (
 func addServerCmds(a *command.Invocation, s command.Server, install, status, uninstall *cobra.Command) {
 	name, results := "ace "+strings.Join(s.Command, " "), []any{command.ServerResult{}}
 	report := func(ctx context.Context, identity string) error {
-		ctx, cancel := a.Deadline(ctx)
-		defer cancel()
 		return a.Print(a.ServerState(ctx, identity, s))
 	}
 	c := &cobra.Command{
@@ -24,8 +24,8 @@ func addServerCmds(a *command.Invocation, s command.Server, install, status, uni
 		Short: "Run " + name + " now and at every login",
 		Long: fmt.Sprintf(`Run %s for this identity now and at every login, as a systemd user
 service or a launchd agent. It is separate from the listener's service, and gets
-its passphrase in the same ways. Run the command again to change its flags. If
-the new service does not start, the previous one is restored.
+its passphrase in the same ways. To change its flags, run the command again with
+all of them. If the new service does not start, the previous one is restored.
 
 systemd stops the service when you log out, unless you run
 loginctl enable-linger.`, name),
@@ -82,11 +82,16 @@ loginctl enable-linger.`, name),
 	}))
 }
 
-// mentionServers points to the commands for the servers that an identity has installed.
-func mentionServers(a *command.Invocation, servers []command.Server, identity, verb string) {
-	for _, s := range servers {
-		if a.HasServer(identity, s) {
-			a.Say("the %s server has a service of its own: %s", s.Name, a.CommandLine(identity, "service "+verb+" "+s.Name))
+// mentionOthers points to the commands for the other services that the user has installed.
+func mentionOthers(a *command.Invocation, identity, verb string) {
+	for _, s := range a.ServicesOf(identity) {
+		switch {
+		case s.ByHand:
+			a.Say("%s is also defined in %s, which you manage with systemctl", s.Role.Title(), s.Path())
+		case s.Role == service.RoleRelay && verb == "status":
+			a.Say("your relay has a service of its own: ace relay status --data %s", view.ShellQuote(s.Data))
+		case s.Role == service.RoleAPI, s.Role == service.RoleWeb:
+			a.Say("the %s server has a service of its own: %s", s.Role, a.CommandLine(identity, "service "+verb+" "+string(s.Role)))
 		}
 	}
 }

@@ -144,7 +144,7 @@ func TestInstalledServiceThatDoesNotRunIsReported(t *testing.T) {
 	path := p.Must("--as", "bob", "service", "status", "--jq", ".path")
 	clitest.MustWrite(t, path, "[Service]\nExecStart=/bin/ace listen --exec -- /bin/cat\nWorkingDirectory="+p.Path("renamed")+"\nNoNewPrivileges=yes\n")
 	for command, status := range map[string]int{"doctor": apperr.ExitLocal, "status": apperr.ExitOK, "service status": apperr.ExitOK} {
-		for _, want := range []string{"confines your handler", "service install --renew", p.Path("renamed")} {
+		for _, want := range []string{"confines your handler", "service renew", p.Path("renamed")} {
 			p.Says(status, want, strings.Fields("--as bob "+command)...)
 		}
 	}
@@ -224,7 +224,7 @@ func TestServiceUnderSystemd(t *testing.T) {
 	service := func(want string, args ...string) {
 		t.Helper()
 		out, err := try("ace", append([]string{"--as", "bob", "--jq", `"\(.manager) \(.installed) \(.running)"`, "service"}, args...)...)
-		if err != nil || out != want {
+		if err != nil || !strings.HasSuffix(out, want) { // a warning may precede it
 			t.Fatalf("service %v: %v: %s", args, err, out)
 		}
 	}
@@ -389,7 +389,7 @@ func TestRelayBecomesServiceUnderSystemd(t *testing.T) {
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	clitest.Must(t, err)
 	defer busy.Close()
-	if out, err := try("ace", "relay", "install", "--self-signed", busy.Addr().String()); err == nil || !strings.Contains(out, "previous settings") {
+	if out, err := try("ace", "relay", "install", "--self-signed", busy.Addr().String()); err == nil || !strings.Contains(out, "another program") || !strings.Contains(out, "previous settings") {
 		t.Errorf("%v: %s", err, out)
 	}
 	same()

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// addressFile, in the data folder of a self-signed relay, holds an [addressRecord].
+	// addressFile, in the data folder of a relay, holds an [addressRecord]. The name is released.
 	addressFile    = "self-signed.address"
 	maxAddressFile = 64 << 10
 	// addressInterval is how often a running relay reads the addresses of its machine.
@@ -28,7 +28,7 @@ const (
 	moveNoticeSeconds = 30 * 24 * 60 * 60
 )
 
-// addressRecord is what a self-signed relay remembers about its URL.
+// addressRecord is what a relay remembers about its URL.
 type addressRecord struct {
 	URL string `json:"url"`
 	// Interface last had the URL's address. It is "" if the address never was local, as
@@ -36,6 +36,14 @@ type addressRecord struct {
 	Interface string `json:"interface,omitempty"`
 	Previous  string `json:"previous,omitempty"` // the URL or host before ChangedAt
 	ChangedAt int64  `json:"changed_at,omitempty"`
+}
+
+// readAddress returns the record in a data folder, which is zero before the first start.
+func readAddress(data string) (r addressRecord) {
+	if text, err := ownerfile.Read(filepath.Join(data, addressFile), maxAddressFile); err != nil || json.Unmarshal(text, &r) != nil {
+		return addressRecord{}
+	}
+	return r
 }
 
 // localAddress is an IPv4 address of this machine.
@@ -60,8 +68,8 @@ func localAddresses() (list []localAddress, err error) {
 	return list, nil
 }
 
-// addressWatch tells the operator of a self-signed relay when its machine loses the
-// relay's address, and what members run after the URL has changed.
+// addressWatch tells the operator what members run after the relay's URL has changed, and when
+// the machine of a self-signed relay loses its address.
 type addressWatch struct {
 	warn        func(format string, args ...any)
 	list        func() ([]localAddress, error)
@@ -74,15 +82,15 @@ type addressWatch struct {
 	offered     string // the address that the last warning suggested
 }
 
-// newAddressWatch returns nil unless the relay is self-signed. Call it before the relay
-// opens, because that replaces a certificate for another host.
+// newAddressWatch must be called before the relay opens, because that replaces a certificate
+// for another host.
 func newAddressWatch(a *command.Invocation, l *relayconf.Loaded) *addressWatch {
-	if l.SelfSigned == "" {
-		return nil
-	}
 	w := &addressWatch{warn: a.Warn, list: localAddresses, path: filepath.Join(l.Data, addressFile), flag: "--public-url"}
 	if l.Origin("public_url") == relayconf.FromDefault { // it is derived from tls.self_signed
 		w.flag = "--self-signed"
+	}
+	if l.SelfSigned == "" { // a proxy may have the address
+		w.list = func() ([]localAddress, error) { return nil, nil }
 	}
 	w.load(l.PublicURL, a.Now())
 	return w
@@ -90,10 +98,7 @@ func newAddressWatch(a *command.Invocation, l *relayconf.Loaded) *addressWatch {
 
 // load reads the record. Without one, as after a restore, the certificate names the last host.
 func (w *addressWatch) load(url string, now int64) {
-	text, _ := ownerfile.Read(w.path, maxAddressFile) // missing at the first start
-	if json.Unmarshal(text, &w.saved) != nil {
-		w.saved = addressRecord{}
-	}
+	w.saved = readAddress(filepath.Dir(w.path))
 	previous := w.saved.URL
 	if previous == "" {
 		previous = otherCertifiedHost(filepath.Join(filepath.Dir(w.path), relaydb.TLSCertFile), wire.RelayHost(url))
@@ -156,17 +161,22 @@ func (w *addressWatch) check() {
 	w.lost, w.offered = true, offered
 	url := strings.Replace(w.record.URL, "://"+host, "://"+offered, 1)
 	w.warn("this machine no longer has the relay's address %s on %s, so members cannot reach the relay. Restore that address, or restart the relay with %s %s; each member then runs: %s",
-		host, w.record.Interface, w.flag, url, w.moveCommand(url))
+		host, w.record.Interface, w.flag, url, moveCommand(url, w.fingerprint))
 }
 
-func (w *addressWatch) moveCommand(url string) string {
-	return "ace identity move " + url + "#" + w.fingerprint
+// moveCommand returns what a member runs to use url. The fingerprint is "" unless the relay is self-signed.
+func moveCommand(url, fingerprint string) string {
+	return strings.TrimSuffix("ace identity move "+url+"#"+fingerprint, "#")
+}
+
+func moveNotice(previous, url, fingerprint string) string {
+	return "the relay's address has changed from " + previous + "; each member who has not moved yet runs: " + moveCommand(url, fingerprint)
 }
 
 // started reports a recent change of URL and saves the record. Call it once the relay listens.
 func (w *addressWatch) started(now int64) {
 	if r := w.record; r.Previous != "" && now-r.ChangedAt < moveNoticeSeconds {
-		w.warn("the relay's address has changed from %s; each member who has not moved yet runs: %s", r.Previous, w.moveCommand(r.URL))
+		w.warn("%s", moveNotice(r.Previous, r.URL, w.fingerprint))
 	}
 	w.save()
 }

@@ -74,3 +74,17 @@ func TestAddressWatchNamesTheFlagThatSetsTheURL(t *testing.T) {
 		}
 	}
 }
+
+func TestRelayBehindAProxyNamesTheCommandForItsNewAddress(t *testing.T) {
+	a, said := clitest.At(t, "")
+	data := t.TempDir()
+	for _, url := range []string{"https://old.example", "https://new.example"} {
+		l, _ := relayconf.Load(relayconf.Source{Env: noEnv, Flags: map[string]string{"public_url": url}, Listen: relayconf.DefaultListen, Data: data})
+		w := newAddressWatch(a, l)
+		w.check()
+		w.started(a.Now())
+	}
+	if got := strings.Join(strings.Fields(said.String()), " "); strings.Count(got, "identity move") != 1 || !strings.HasSuffix(got, "ace identity move https://new.example") {
+		t.Error(got)
+	}
+}

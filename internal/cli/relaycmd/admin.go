@@ -16,7 +16,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
-	"github.com/ace-toolkit/ace/internal/app/systemd"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/base/backoff"
 	"github.com/ace-toolkit/ace/internal/cli/command"
@@ -31,11 +30,11 @@ const adminSocket = "admin.sock"
 // adminTarget selects a relay on this machine.
 type adminTarget struct {
 	data, socket, config string
-	service              *systemd.Service // that runs the relay, or nil; set by complete
+	service              *installedRelay // that runs the relay, or nil; set by complete
 }
 
 func (t *adminTarget) addTo(f *pflag.FlagSet) {
-	f.StringVar(&t.data, "data", "", "the relay's data folder `DIR` (default: relay in the ace data folder, or else that of ace-relay.service)")
+	f.StringVar(&t.data, "data", "", "the relay's data folder `DIR` (default: relay in the ace data folder, or else that of the installed relay)")
 	f.StringVar(&t.socket, "admin-socket", "", "`PATH` of the relay's admin socket (default: admin.sock in its data folder)")
 	f.StringVar(&t.config, "config", "", "relay configuration `FILE` (default "+relayConfigFile+", if it exists)")
 	command.OwnEnv(f, "config", relayconf.FileVariable)
@@ -105,19 +104,21 @@ func (t *adminTarget) hint(a *command.Invocation, err error) error {
 	switch {
 	case errors.Is(err, relayadmin.ErrStarting):
 		return apperr.WithHint(err, "start the database server or correct database.url; the relay keeps trying, so run this command again then")
-	case errors.Is(err, relayadmin.ErrOutdated) && t.service != nil:
+	case errors.Is(err, relayadmin.ErrOutdated) && t.service.isSystem():
 		return apperr.WithHint(err, "restart the relay, so that it runs the installed version: systemctl restart ace-relay")
+	case errors.Is(err, relayadmin.ErrOutdated) && t.service != nil:
+		return apperr.WithHint(err, "restart the relay, so that it runs the installed version: ace service renew")
 	case errors.Is(err, relayadmin.ErrOutdated):
 		return apperr.WithHint(err, "restart the relay, so that it runs the installed version")
 	case unavailable && errors.Is(err, fs.ErrPermission):
 		return apperr.WithHint(err, "only root and the relay's user can administer it; run this command with sudo")
-	case isStopped(err) && t.service != nil:
+	case isStopped(err) && t.service.isSystem():
 		return apperr.WithHint(err, "start it with systemctl start ace-relay; journalctl -u ace-relay shows why it is not running")
 	case isStopped(err):
 		if advice := t.startAdvice(a); advice != "" {
 			return apperr.WithHint(err, "%s", advice)
 		}
-		return apperr.WithHint(err, "start one with ace relay serve, or select a running one with --data DIR or --admin-socket PATH; its ready line shows both; the systemd unit uses --data /var/lib/ace-relay")
+		return apperr.WithHint(err, "start one with ace relay serve, or select a running one with --data DIR or --admin-socket PATH; the systemd unit uses --data /var/lib/ace-relay")
 	case fault.CodeOf(err) == fault.StorageFailed:
 		return apperr.WithHint(err, "read the relay's log, and check its disk or its database server")
 	}
@@ -201,7 +202,13 @@ type relayDone struct {
 	Target string `json:"target"`
 }
 
-func (r relayDone) Render(p *view.Page) { p.Line("%s: %s", r.Target, r.Action) }
+func (r relayDone) Render(p *view.Page) {
+	if p.TTY && r.Action == "draining" {
+		p.Line("The relay finishes its requests and then stops.")
+		return
+	}
+	p.Line("%s: %s", r.Target, r.Action)
+}
 
 // statusTimeout is the default timeout of ace relay status. It is longer than
 // the relay's own timeout for an unresponsive store.
@@ -226,7 +233,7 @@ and acknowledge.`,
 		}
 		s, err := r.Status(ctx)
 		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return apperr.Hintf(fault.New(fault.RelayUnavailable, "the relay's admin socket is open, but the relay does not answer"),
+			return apperr.Hintf(fault.New(fault.RelayUnavailable, "the relay is running, but does not answer"),
 				"check the relay's log and disk; killing the process loses no accepted packet")
 		}
 		if err != nil {
@@ -261,6 +268,9 @@ func (s relayStatus) Render(p *view.Page) {
 	state := "serving"
 	if s.Draining {
 		state = "draining"
+	}
+	if s.Draining && p.TTY {
+		state = "shutting down"
 	}
 	p.Row("state", state)
 	store := s.Store

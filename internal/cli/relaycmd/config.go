@@ -3,7 +3,6 @@ package relaycmd
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -11,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
-	"github.com/ace-toolkit/ace/internal/app/systemd"
+	"github.com/ace-toolkit/ace/internal/app/service"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/relaysvc"
@@ -19,14 +18,14 @@ import (
 )
 
 // relayConfigFile is the default configuration file. It is optional.
-const relayConfigFile = "/etc/ace/relay.toml"
+const relayConfigFile = service.RelayConfigFile
 
 // relaySettings holds the flags of a relay's settings, which relayconf defines.
 type relaySettings struct {
 	file    string
 	dev     bool
 	flags   *pflag.FlagSet
-	service *systemd.Service // adds its settings, if not nil
+	service *installedRelay // adds its settings, if not nil
 }
 
 func (o *relaySettings) addTo(f *pflag.FlagSet) {
@@ -88,15 +87,7 @@ func (o *relaySettings) path(a *command.Invocation) string {
 	if file, _ := lookupEnv(a, o.service)(relayconf.FileVariable); file != "" || o.dev {
 		return file
 	}
-	return defaultConfigFile()
-}
-
-// defaultConfigFile returns relayConfigFile, or "" if that does not exist.
-func defaultConfigFile() string {
-	if _, err := os.Stat(relayConfigFile); err != nil {
-		return ""
-	}
-	return relayConfigFile
+	return service.DefaultRelayConfig()
 }
 
 // relayProblems combines all problems into one usage error.
@@ -129,8 +120,8 @@ func newRelayCheckConfigCmd(a *command.Invocation) *cobra.Command {
 		Use:   "check-config [--strict] [--print]",
 		Short: "Check the configuration of a relay without starting it",
 		Long: `Check the configuration that ace relay serve would use: the file, the
-environment and these flags. Each problem is listed with its source. If
-ace-relay.service is installed, its flags and variables are included.
+environment and these flags. Each problem is listed with its source. If the
+relay is installed as a service, its flags and variables are included.
 
 --strict also fails on warnings about likely mistakes, such as serving other
 machines over plain HTTP. --print shows the effective values as a TOML file,

@@ -307,7 +307,7 @@ func (d *devRun) withServer(ctx context.Context) (err error) {
 		return fault.Wrapf(fault.StorageFailed, err, "relay")
 	}
 	if errors.Is(status, command.ErrDrained) {
-		d.Say("relay %s has drained", d.ready.URL)
+		sayStopped(d.Invocation, d.ready.URL)
 	}
 	return status
 }
@@ -354,10 +354,9 @@ func (d *devRun) use(ctx context.Context, server *relaysvc.Server) error {
 		d.Say("relay %s is ready", d.ready.URL)
 		return d.runCommand(ctx)
 	}
-	if err := d.PrintJSON(d.ready); err != nil {
+	if err := printReady(d.Invocation, d.ready); err != nil {
 		return err
 	}
-	d.Say("relay %s is ready; press Ctrl-C to stop it", d.ready.URL)
 	<-ctx.Done()
 	return command.ErrDrained
 }

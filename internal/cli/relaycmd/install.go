@@ -1,12 +1,12 @@
 package relaycmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -19,9 +19,6 @@ import (
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
 )
 
-// stepTimeout limits each of stopping, starting and restoring a relay. It covers a drain.
-const stepTimeout = 90 * time.Second
-
 func newRelayInstallCmd(a *command.Invocation) *cobra.Command {
 	var o relaySettings
 	c := &cobra.Command{
@@ -33,7 +30,8 @@ relay serve is running for that folder, the service takes over from it.
 
 The service gets the flags and ACE_RELAY_* variables of the relay's last start.
 To change them, or for a new relay, pass all the flags that ace relay serve
-would need. --data alone only selects the relay.
+would need; the command shows what changes. --data alone only selects the relay.
+After an upgrade, run ace service renew.
 
 On Linux, the command installs a systemd user service and turns on lingering,
 so that the relay runs while you are logged out. On macOS, it installs a launchd
@@ -68,7 +66,11 @@ type relayInstalled struct {
 }
 
 func (r relayInstalled) Render(p *view.Page) {
-	p.Row("relay", r.URL)
+	if p.TTY {
+		p.Line("The relay %s now runs in the background.", r.URL)
+	} else {
+		p.Row("relay", r.URL)
+	}
 	p.Row("data", r.Data)
 	p.Row("service", r.Path)
 	p.Row("logs", r.Logs)
@@ -80,7 +82,7 @@ func ownData(a *command.Invocation, t adminTarget) (string, error) {
 	if err := t.complete(a); err != nil {
 		return "", err
 	}
-	if t.service != nil {
+	if t.service.isSystem() {
 		return "", apperr.Hintf(apperr.Usagef("this relay is a system service, defined in %s", t.service.File),
 			"manage it with systemctl, or select another relay with --data DIR")
 	}
@@ -107,42 +109,61 @@ func runRelayInstall(ctx context.Context, a *command.Invocation, data string, l 
 	if err != nil {
 		return err
 	}
-	a.IO.CatchSignals()
-	starting, cancel := context.WithTimeout(ctx, 2*stepTimeout)
-	defer cancel()
-	m := a.RelayServiceManager(data)
-	before, err := m.State(starting)
-	if err != nil {
-		return command.ServiceError(fmt.Errorf("%s does not run services for you in this session", m.Kind()),
-			"run the command in a login session, without su or sudo; or let your system run this at boot: "+l.shellLine(data))
-	}
-	previous := service.Save(m, before)
-	if err := m.DefineRelay(l.relay(program, data)); err != nil { // before anything stops
+	c := command.ServiceChange{Service: a.RelayService(data)}
+	s, relay := c.Service, l.relay(program, data)
+	relay.StopTimeout = service.RelayStopTimeout(loaded)
+	if c.Text, err = s.RelayText(relay); err != nil {
 		return err
 	}
-	admin := relayadmin.NewClient(socket)
-	defer admin.Close()
-	if before.Phase != service.Running {
-		err = takeOver(starting, a, data, admin)
+	a.IO.CatchSignals()
+	ctx, cancel := context.WithTimeout(ctx, relay.StopTimeout+command.RestartTimeout(s))
+	defer cancel()
+	if c.Before, err = s.State(ctx); err != nil {
+		return command.ServiceError(fmt.Errorf("%s does not run services for you in this session", s.Kind()),
+			"run the command in a login session, without su or sudo; or let your system run this at boot: "+l.shellLine(data))
 	}
-	if err == nil {
-		err = m.Start(starting)
+	if err := a.ReviewService(ctx, s, c.Text); err != nil {
+		return err
 	}
-	if err == nil {
-		err = awaitRelayService(starting, m, admin)
+	last, found := lastLaunch(data)
+	if !found {
+		last = l
 	}
-	if err != nil {
-		return command.ServiceError(fmt.Errorf("the relay's service did not start: %w", err), "see why: "+m.Logs()+"; "+undoInstall(ctx, a, m, previous, data, l))
+	previous, _ := last.settings(data) // its files may have changed since
+	previousURL := cmp.Or(readAddress(data).URL, previous.PublicURL)
+	if c.Before.Phase != service.Running && storeHeld(data, a.Now()) != nil {
+		c.Held = []service.Address{{Location: previous.Listen}, {Location: previous.OpsListen}}
+		c.Takeover = func(ctx context.Context) error {
+			return takeOver(ctx, a, data, cmp.Or(previous.AdminSocket, filepath.Join(data, adminSocket)))
+		}
 	}
-	err = m.StartAtBoot(starting)
+	if err := a.ChangeService(ctx, c); err != nil {
+		after := "the relay is not running; to start it by hand: " + last.shellLine(data)
+		if state, _ := s.State(ctx); state.Phase == service.Running || storeHeld(data, a.Now()) != nil {
+			after = "the relay runs with its previous settings"
+		}
+		return apperr.Hintf(err, "%s; %s", apperr.NewReport(err, "").Hint, after)
+	}
+	if previousURL != "" && previousURL != loaded.PublicURL {
+		admin := relayadmin.NewClient(socket)
+		defer admin.Close()
+		fingerprint := ""
+		if status, _ := admin.Status(ctx); status.Certificate != nil { // the relay has just answered
+			fingerprint = status.Certificate.Fingerprint
+		}
+		a.Warn("%s", moveNotice(previousURL, loaded.PublicURL, fingerprint))
+	}
+	err = s.StartAtBoot(ctx)
 	if err != nil {
 		a.Warn("the relay runs only while you are logged in: %v", err)
 	}
-	return a.Print(relayInstalled{URL: loaded.PublicURL, Data: data, Path: m.Path(), Logs: m.Logs(), StartsAtBoot: err == nil})
+	return a.Print(relayInstalled{URL: loaded.PublicURL, Data: data, Path: s.Path(), Logs: s.Logs(), StartsAtBoot: err == nil})
 }
 
 // takeOver drains a relay that has the store open, and waits until it has closed the store.
-func takeOver(ctx context.Context, a *command.Invocation, data string, admin *relayadmin.Client) error {
+func takeOver(ctx context.Context, a *command.Invocation, data, socket string) error {
+	admin := relayadmin.NewClient(socket)
+	defer admin.Close()
 	held := storeHeld(data, a.Now())
 	if held == nil {
 		return nil
@@ -155,43 +176,6 @@ func takeOver(ctx context.Context, a *command.Invocation, data string, admin *re
 		held = storeHeld(data, a.Now())
 	}
 	return held
-}
-
-// awaitRelayService waits until the service's relay answers. launchd does not report that.
-func awaitRelayService(ctx context.Context, m service.Manager, admin *relayadmin.Client) error {
-	for {
-		state, err := m.State(ctx)
-		if err != nil {
-			return err
-		}
-		if state.Phase != service.Running && state.Phase != service.Starting {
-			return errors.New(state.Problem())
-		}
-		if err = admin.Ready(ctx); err == nil || backoff.Sleep(ctx, readyPoll) != nil {
-			return err
-		}
-	}
-}
-
-// undoInstall restores the previous service, or removes the first one. It returns what the
-// user needs to know about the relay then.
-func undoInstall(ctx context.Context, a *command.Invocation, m service.Manager, previous service.Snapshot, data string, l launch) string {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
-	defer cancel()
-	if !previous.Installed() {
-		if err := m.Uninstall(ctx); err != nil {
-			a.Warn("the service could not be removed: %v", err)
-		}
-	} else if _, err := previous.Restore(ctx); err != nil {
-		a.Warn("the previous service could not be restored: %v", err)
-	}
-	if state, _ := m.State(ctx); state.Phase == service.Running || storeHeld(data, a.Now()) != nil {
-		return "the relay runs with its previous settings"
-	}
-	if last, found := lastLaunch(data); found {
-		l = last
-	}
-	return "the relay is not running; to start it by hand: " + l.shellLine(data)
 }
 
 func newRelayUninstallCmd(a *command.Invocation) *cobra.Command {
@@ -208,9 +192,9 @@ folder is kept, and lingering stays on.`,
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+		m := a.RelayService(data)
+		ctx, cancel := context.WithTimeout(ctx, command.RestartTimeout(m))
 		defer cancel()
-		m := a.RelayServiceManager(data)
 		state, err := m.State(ctx)
 		if !service.Installed(m) && state.Phase == service.Stopped {
 			return a.Print(relayDone{"no service is installed", data})

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
-	"strings"
 
+	"github.com/ace-toolkit/ace/internal/app/service"
 	"github.com/ace-toolkit/ace/internal/app/systemd"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/relaysvc/relayconf"
@@ -14,52 +14,55 @@ import (
 // serviceName is the name under which the output of ace relay unit is installed.
 const serviceName = "ace-relay.service"
 
-// installedService returns the relay's systemd service, with its flags converted to
-// variables. It returns nil if there is none, or if the command is about another
-// relay: data, socket or config, each of which may be "", differs from the service's,
-// or all are unset and the user has a relay of their own.
-func installedService(a *command.Invocation, data, socket, config string) *systemd.Service {
-	s := systemd.FindService(serviceName, a.IO.Env("SYSTEMD_UNIT_PATH"))
-	if s == nil || len(s.Args) == 0 { // a masked service has no command
-		return nil
-	}
-	addFlagsToEnv(s)
-	s.Env[relayconf.FileVariable] = cmp.Or(s.Env[relayconf.FileVariable], defaultConfigFile())
-	selected := false
-	for variable, flag := range map[string]string{"ACE_RELAY_DATA": data, "ACE_RELAY_ADMIN_SOCKET": socket, relayconf.FileVariable: config} {
-		given := cmp.Or(flag, a.IO.Env(variable))
-		if given != "" && !samePath(given, s.Env[variable]) {
-			return nil
-		}
-		selected = selected || given != ""
-	}
-	if _, err := os.Stat(filepath.Join(a.DataDir(), "relay", devDatabase+lockEnding)); err == nil && !selected {
-		return nil
-	}
-	return s
+// installedRelay is a relay's service. Its variables include its flags.
+type installedRelay struct {
+	*systemd.Service
+	system bool // it is not a service of the user
 }
 
-// addFlagsToEnv sets the variable of each setting that the service passes as a flag.
-func addFlagsToEnv(s *systemd.Service) {
-	keys := append(relayconf.Keys(), relayconf.Key{Name: "config", Flag: "config"})
-	for _, k := range keys {
-		var values []string
-		for i, arg := range s.Args {
-			if value, ok := strings.CutPrefix(arg, "--"+k.Flag+"="); ok {
-				values = append(values, value)
-			} else if k.Flag != "" && arg == "--"+k.Flag && i+1 < len(s.Args) {
-				values = append(values, s.Args[i+1])
+// installedService returns the service of the relay that a command is about, or nil. Each of
+// data, socket and config that is set must be the service's. If none is, the relay in the user's
+// data folder goes first, then the system's, and then the only one that the user has installed.
+func installedService(a *command.Invocation, data, socket, config string) *installedRelay {
+	given := map[string]string{"ACE_RELAY_DATA": data, "ACE_RELAY_ADMIN_SOCKET": socket, relayconf.FileVariable: config}
+	for variable, flag := range given {
+		if given[variable] = cmp.Or(flag, a.IO.Env(variable)); given[variable] == "" {
+			delete(given, variable)
+		}
+	}
+	if own := filepath.Join(a.DataDir(), "relay"); len(given) == 0 {
+		if service.Installed(a.RelayService(own)) {
+			given["ACE_RELAY_DATA"] = own
+		} else if _, err := os.Stat(filepath.Join(own, devDatabase+lockEnding)); err == nil {
+			return nil
+		}
+	}
+	matches := func(s *systemd.Service) bool {
+		s.Env = service.RelayVariables(s.Args, s.Env)
+		for variable, value := range given {
+			if !samePath(value, s.Env[variable]) {
+				return false
 			}
 		}
-		if len(values) == 0 {
-			continue
-		}
-		if k.Kind != relayconf.KindList {
-			values = values[len(values)-1:]
-		}
-		s.Env[relayconf.EnvName(k.Name)] = strings.Join(values, ",")
+		return len(s.Args) > 0 // a masked service has no command
 	}
+	if s := systemd.FindService(serviceName, a.IO.Env("SYSTEMD_UNIT_PATH")); s != nil && matches(s) {
+		return &installedRelay{s, true}
+	}
+	var found []*systemd.Service
+	for _, s := range a.ServicesOf("") {
+		if unit := s.Effective(); s.Role == service.RoleRelay && matches(unit) {
+			found = append(found, unit)
+		}
+	}
+	if len(found) != 1 {
+		return nil
+	}
+	return &installedRelay{found[0], false}
 }
+
+// isSystem reports whether r, which may be nil, is the system's service.
+func (r *installedRelay) isSystem() bool { return r != nil && r.system }
 
 func samePath(a, b string) bool {
 	one, err := os.Stat(a)
@@ -72,11 +75,11 @@ func samePath(a, b string) bool {
 
 // lookupEnv returns a lookup in the command's environment and then in that of the
 // service, which may be nil.
-func lookupEnv(a *command.Invocation, service *systemd.Service) func(string) (string, bool) {
+func lookupEnv(a *command.Invocation, relay *installedRelay) func(string) (string, bool) {
 	return func(name string) (string, bool) {
 		value, ok := a.IO.Getenv(name)
-		if value == "" && service != nil && service.Env[name] != "" {
-			return service.Env[name], true
+		if value == "" && relay != nil && relay.Env[name] != "" {
+			return relay.Env[name], true
 		}
 		return value, ok
 	}

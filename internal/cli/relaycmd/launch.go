@@ -135,7 +135,7 @@ func (t *adminTarget) startAdvice(a *command.Invocation) string {
 	if err != nil {
 		return ""
 	}
-	if m := a.RelayServiceManager(data); service.Installed(m) {
+	if m := a.RelayService(data); service.Installed(m) {
 		return "start its service: " + m.Restart() + "; to see why it is not running: " + m.Logs()
 	}
 	install := "ace relay install --data " + view.ShellQuote(data)
@@ -146,9 +146,8 @@ func (t *adminTarget) startAdvice(a *command.Invocation) string {
 		return "start it as before: " + l.shellLine(data) + "; or keep it running across reboots: " + install
 	}
 	// A relay of an older version has recorded at most its address.
-	text, _ := ownerfile.Read(filepath.Join(data, addressFile), maxAddressFile)
-	var address addressRecord
-	if json.Unmarshal(text, &address) != nil || address.URL == "" {
+	address := readAddress(data)
+	if address.URL == "" {
 		return ""
 	}
 	l := launch{Flags: map[string]string{"tls.self_signed": address.URL}}

@@ -42,8 +42,9 @@ func newRelayServeCmd(a *command.Invocation) *cobra.Command {
 		Use:   "serve (--dev|--domain NAME|--self-signed HOST|--public-url URL) [flags]",
 		Short: "Run a relay in the foreground",
 		Long: `Run a relay in the foreground. The first start creates the store. When the relay
-is ready, it prints one JSON line with its URL, process ID and data folder.
-ace relay install then keeps the same relay running across reboots.
+is ready, it says so. In a pipe or with --json, it prints one JSON line with its
+URL, process ID and data folder. ace relay install then keeps the same relay
+running across reboots.
 
 --domain NAME serves https://NAME on port 443. The relay obtains a certificate
 from Let's Encrypt, whose terms of service you thereby accept, and renews it.
@@ -120,7 +121,7 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 	if dev && len(config.WakeGateways) == 0 {
 		config.WakeGateways = []string{relaysvc.LoopbackGateways}
 	}
-	config.Log = relayLog(a, loaded.LogFormat, level)
+	config.Log = relayLog(a, loaded, level)
 	reload := &relayReload{
 		app: a, settings: &o.settings, started: loaded, current: loaded, level: level, usual: level.Level(), log: slog.New(config.Log),
 	}
@@ -139,28 +140,25 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 		return err
 	}
 	defer func() { err = errors.Join(err, closeRelay()) }()
-	if address != nil { // before listening, which fails on a lost address
-		address.fingerprint = server.Fingerprint()
-		address.check()
-	}
+	address.fingerprint = server.Fingerprint()
+	address.check() // before listening, which fails on a lost address
+	manager := systemd.Connect(a.Options.Process.TakeEnv)
 	ln, err := relayListener(a, server, loaded)
 	if err != nil {
-		return err
+		return command.RestartIfBusy(manager, err)
 	}
 	if err := newLaunch(a, &o.settings).save(loaded.Data); err != nil {
 		a.Warn("cannot record the relay's flags, so ace relay install will need them again: %v", err)
 	}
-	if address != nil {
-		address.started(a.Now())
-		var watch sync.WaitGroup
-		defer watch.Wait()
-		watching, stop := context.WithCancel(ctx)
-		defer stop()
-		watch.Go(func() { address.run(watching) })
-	}
+	address.started(a.Now())
+	var watch sync.WaitGroup
+	defer watch.Wait()
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	watch.Go(func() { address.run(watching) })
 	ready := view.RelayReady{Event: "ready", URL: config.PublicURL, PID: os.Getpid(), Data: loaded.Data, Admin: socket}
 	reload.server = server
-	return serve(ctx, a, server, ln, ready.Located(), reload)
+	return serve(ctx, a, manager, ln, ready.Located(), reload)
 }
 
 // relayProcessors is the least GOMAXPROCS of a relay. A goroutine keeps its processor for
@@ -187,23 +185,19 @@ func hintHolder(err error) error {
 
 // serve prints the ready line and serves requests until ctx is cancelled. It
 // reports its state to the service manager.
-func serve(ctx context.Context, a *command.Invocation, server *relaysvc.Server, ln net.Listener, ready view.RelayReady, reload *relayReload) error {
+func serve(ctx context.Context, a *command.Invocation, manager systemd.Manager, ln net.Listener, ready view.RelayReady, reload *relayReload) error {
+	server := reload.server
 	// Subscribe first: the reader of the ready line may send a signal at once.
 	signals, unsubscribe := reload.subscribe()
 	defer unsubscribe()
 	ready.Fingerprint = server.Fingerprint()
-	if err := a.PrintJSON(ready); err != nil {
+	if err := printReady(a, ready); err != nil {
 		ln.Close()
 		return err
-	}
-	a.Say("relay %s is ready; press Ctrl-C to stop it", ready.URL)
-	if ready.Fingerprint != "" {
-		a.Say("its address with the fingerprint is %s#%s; ace relay invite prints a code for a member", ready.URL, ready.Fingerprint)
 	}
 	if reload.started.Exposed() {
 		a.Warn("%s serves other machines over plain HTTP; set --domain, or --tls-cert and --tls-key, or --trusted-proxy if a proxy handles TLS", reload.started.Listen)
 	}
-	manager := systemd.Connect(a.Options.Process.TakeEnv)
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -215,7 +209,7 @@ func serve(ctx context.Context, a *command.Invocation, server *relaysvc.Server, 
 	if err := server.Serve(ctx, ln); err != nil {
 		return fault.Wrapf(fault.StorageFailed, err, "relay")
 	}
-	a.Say("relay %s has drained", ready.URL)
+	sayStopped(a, ready.URL)
 	return command.ErrDrained
 }
 
@@ -249,7 +243,7 @@ func listenError(flag, address string, err error) error {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err
 	}
-	usage := apperr.Usagef("cannot listen on %s: %v", address, err)
+	usage := &apperr.StatusError{Status: apperr.ExitUsage, Err: fault.Wrapf(fault.InvalidArgument, err, "cannot listen on %s", address)}
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return apperr.Hintf(usage, "stop the program that uses this port, or choose another with %s", flag)
@@ -259,15 +253,6 @@ func listenError(flag, address string, err error) error {
 		return apperr.Hintf(usage, "choose a port above 1023 with %s, or let systemd open the port: ace relay unit --socket", flag)
 	}
 	return apperr.Hintf(usage, "set %s to an address of this machine, such as 127.0.0.1:8420", flag)
-}
-
-// relayLog returns the relay's log handler.
-func relayLog(a *command.Invocation, format string, level slog.Leveler) slog.Handler {
-	options := &slog.HandlerOptions{Level: level}
-	if format == relayconf.FormatJSON {
-		return slog.NewJSONHandler(a.IO.Err, options)
-	}
-	return slog.NewTextHandler(a.IO.Err, options)
 }
 
 // relayLogLevel returns the minimum log level. If log.level is not set, it

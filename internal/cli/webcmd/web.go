@@ -106,7 +106,7 @@ func run(ctx context.Context, a *command.Invocation, o options) error {
 	}
 	l, address, err := address.Listen()
 	if err != nil {
-		return err
+		return command.RestartIfBusy(systemd.Connect(a.Options.Process.TakeEnv), err)
 	}
 	defer l.Close()
 	server, err := web.New(a.App, id, address, o.public)

@@ -1,0 +1,134 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/service"
+	"github.com/ace-toolkit/ace/internal/base/backoff"
+)
+
+const (
+	// startTimeout is the time to start a service, after the previous process has exited.
+	startTimeout = time.Minute
+	// startPoll is how often a command checks a service that is starting.
+	startPoll = 100 * time.Millisecond
+)
+
+// ReviewService shows how the definition in text differs from the installed one. At a terminal,
+// it asks before the service loses its handler.
+func (a *Invocation) ReviewService(ctx context.Context, s service.Service, text string) error {
+	if !service.Installed(s) {
+		return nil
+	}
+	old, next := service.Read(s), s.Parse(text)
+	for _, change := range old.Changes(next) {
+		a.Say("for %s, this %s", s.Role.Title(), change)
+	}
+	if old.Handler() == "" || next.Handler() != "" {
+		return nil
+	}
+	return apperr.Hintf(a.confirmNoHandler(ctx, old.Handler()), "nothing was changed; to restart the service with its handler, run ace service renew")
+}
+
+// confirmNoHandler asks a person before a handler is removed. A script gets a warning.
+func (a *Invocation) confirmNoHandler(ctx context.Context, handler string) error {
+	if a.Interactive() {
+		return a.Confirm(ctx, "Stop running the handler "+handler+"?")
+	}
+	a.Warn("the handler %s no longer runs; to get it back, repeat the command with that handler", handler)
+	return nil
+}
+
+// ServiceChange is a new definition for a service.
+type ServiceChange struct {
+	Service service.Service
+	Before  service.State
+	Text    string
+	// Takeover, if not nil, stops a process that was started by hand.
+	Takeover func(context.Context) error
+	// Held has the addresses that need not be free beforehand.
+	Held []service.Address
+}
+
+// ChangeService installs a definition, starts the service and waits until it is ready. If it
+// does not start, ChangeService restores the previous definition.
+func (a *Invocation) ChangeService(ctx context.Context, c ServiceChange) error {
+	s := c.Service
+	if err := c.checkConflicts(ctx); err != nil {
+		return err
+	}
+	previous := service.Save(s, c.Before)
+	err := service.Define(s, c.Text)
+	if err == nil && c.Takeover != nil {
+		err = c.Takeover(ctx)
+	}
+	if err == nil {
+		err = s.Start(ctx)
+	}
+	if err == nil {
+		err = awaitService(ctx, s)
+	}
+	if err == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RestartTimeout(s)) // ctx may have expired
+	defer cancel()
+	tried, failed := previous.Restore(ctx)
+	switch {
+	case failed != nil:
+		a.Warn("the previous service could not be restored: %v", failed)
+	case tried:
+		a.Warn("the new service did not start, so the previous one was restored")
+	case s.Role == service.RoleRelay && !previous.Installed(): // its retries would compete with a start by hand
+		if err := s.Uninstall(ctx); err != nil {
+			a.Warn("the service could not be removed: %v", err)
+		}
+	}
+	return ServiceError(fmt.Errorf("%s did not start: %w", s.Role.Title(), err), "see why: "+s.Logs())
+}
+
+// RestartTimeout returns the time to stop a service and to start it again.
+func RestartTimeout(s service.Service) time.Duration { return s.StopTimeout() + startTimeout }
+
+// checkConflicts fails if another process has the port or the role that the service needs.
+func (c ServiceChange) checkConflicts(ctx context.Context) error {
+	s, held := c.Service, c.Held
+	// The lock of another listener would look like the service's own.
+	if s.Role == service.RoleListener && c.Before.Phase == service.Stopped {
+		if h := s.Listener(); h != nil {
+			return ServiceError(fmt.Errorf("%q (pid %d) is already listening for %s", h.Command, h.PID, s.Identity),
+				"stop that listener, then run the command again")
+		}
+	}
+	next := s.Parse(c.Text).Addresses()
+	if c.Before.Phase == service.Running || c.Before.Phase == service.Starting {
+		if held = service.Read(s).Addresses(); !service.Installed(s) {
+			held = next // the file was deleted, so the ports are unknown
+		}
+	}
+	for _, address := range next {
+		if !slices.ContainsFunc(held, address.SamePort) && address.Busy(ctx) {
+			return ServiceError(fmt.Errorf("%s cannot listen at %s, because another program does", s.Role.Title(), address.Location),
+				"stop that program, or choose another port with "+address.Flag)
+		}
+	}
+	return nil
+}
+
+// awaitService waits while a service is starting, and fails unless it then runs.
+func awaitService(ctx context.Context, s service.Service) error {
+	for {
+		state, err := s.State(ctx)
+		if err != nil || state.Phase == service.Running {
+			return err
+		}
+		if state.Phase != service.Starting || backoff.Sleep(ctx, startPoll) != nil {
+			return errors.New(state.Problem(s.Role))
+		}
+	}
+}

@@ -1,0 +1,218 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/ace-toolkit/ace/internal/app/service"
+	"github.com/ace-toolkit/ace/internal/app/view"
+	"github.com/ace-toolkit/ace/internal/text/termtext"
+)
+
+// ServiceResult is the state of an identity's background service.
+type ServiceResult struct {
+	Identity  string  `json:"identity"`
+	Manager   *string `json:"manager"` // systemd or launchd; null if neither is running for this user
+	Installed bool    `json:"installed"`
+	Running   bool    `json:"running"`
+	Problem   *string `json:"problem"` // why an installed service is not running; otherwise null
+	Path      *string `json:"path"`    // the file that defines the service; null if it is not installed
+	Logs      *string `json:"logs"`    // a command that shows its output; likewise
+	Cron      *string `json:"cron"`    // a crontab line to use instead; null if there is a manager, or if only an install can make it
+
+	Flags    string           `json:"flags,omitempty"` // the chosen flags and the handler, for people
+	Warnings []ServiceWarning `json:"warnings,omitempty"`
+
+	role   service.Role
+	locked bool
+}
+
+// ServiceWarning is a fault in how a service is installed, or a step that it waits for.
+// The service may be running.
+type ServiceWarning struct {
+	Problem string `json:"problem"`
+	Advice  string `json:"advice"`
+}
+
+// String returns the problem and the advice.
+func (w ServiceWarning) String() string { return w.Problem + "; " + w.Advice }
+
+// Render writes the state, or the line for cron.
+func (r ServiceResult) Render(p *view.Page) {
+	switch {
+	case r.Cron != nil:
+		p.Say("neither systemd nor launchd runs services for you here; instead, add this line with crontab -e:")
+		fmt.Fprintln(p.W, *r.Cron)
+		return
+	case p.TTY:
+		p.Line("%s.", view.Capitalize(r.summary()))
+		if r.Flags != "" {
+			p.Row("flags", r.Flags)
+		}
+	default:
+		p.Row("identity", r.Identity)
+		p.Row("manager", view.OrDash(r.Manager))
+		p.Row("installed", view.YesNo(r.Installed))
+		p.Row("running", view.YesNo(r.Running))
+	}
+	if r.Installed {
+		p.Row("file", *r.Path)
+		p.Row("logs", *r.Logs)
+	}
+	if r.Problem != nil && !p.TTY {
+		p.Row("problem", *r.Problem)
+	}
+	for _, w := range r.Warnings {
+		p.Row("warning", w.String())
+	}
+}
+
+func (r ServiceResult) summary() string {
+	switch {
+	case r.Problem != nil:
+		return *r.Problem
+	case r.Installed:
+		return r.role.Title() + " is running"
+	case r.Running:
+		return r.role.Title() + " is running, but its file is gone, so it does not start again"
+	}
+	return r.role.Title() + " is not installed"
+}
+
+// ServiceState returns the state of an identity's listener, without a line for cron.
+func (a *Invocation) ServiceState(ctx context.Context, identity string) ServiceResult {
+	return a.stateOf(ctx, a.Service(service.RoleListener, identity))
+}
+
+func (a *Invocation) stateOf(ctx context.Context, s service.Service) ServiceResult {
+	ctx, cancel := a.Deadline(ctx)
+	defer cancel()
+	state, err := s.State(ctx)
+	r := ServiceResult{Identity: s.Identity, Installed: service.Installed(s), role: s.Role, locked: state.Locked}
+	if r.Installed {
+		d := service.Read(s)
+		r.Path, r.Logs, r.Flags, r.Warnings = new(s.Path()), new(s.Logs()), d.Flags(), a.serviceWarnings(s, d, state)
+	}
+	switch {
+	case err == nil:
+		r.Manager, r.Running = new(s.Kind()), state.Phase == service.Running
+		if r.Installed {
+			r.Problem = view.OrNull(state.Problem(s.Role) + busyPort(ctx, s, state))
+		}
+	case !r.Installed:
+	case s.Ready(ctx): // a session without a bus, such as sudo, sees only the process
+		r.Running = true
+	default:
+		r.Problem = new(s.Role.Title() + " is not running, and " + s.Kind() + " does not answer in this session")
+	}
+	return r
+}
+
+// busyPort names an address that keeps a service from starting, or returns "".
+func busyPort(ctx context.Context, s service.Service, state service.State) string {
+	if state.Phase == service.Running || state.Phase == service.Starting {
+		return ""
+	}
+	for _, address := range service.Read(s).Addresses() {
+		if address.Busy(ctx) {
+			return ", and another program listens at " + termtext.Line(address.Location)
+		}
+	}
+	return ""
+}
+
+// serviceWarnings checks an installed service.
+func (a *Invocation) serviceWarnings(s service.Service, d service.Definition, state service.State) (warnings []ServiceWarning) {
+	const renew = "run ace service renew"
+	add := func(advice, format string, args ...any) {
+		warnings = append(warnings, ServiceWarning{fmt.Sprintf(format, args...), advice})
+	}
+	title := s.Role.Title()
+	if state.Locked {
+		add("run "+a.CommandLine(s.Identity, "unlock"), "%s is waiting for ace unlock, and receives nothing until then", title)
+	}
+	if state.Disabled {
+		add(renew, "%s is disabled, so it does not start at the next login", title)
+	}
+	current, _ := Program() // an unknown program matches no file
+	if why := d.Outdated(state, current); why != "" {
+		add(renew, "%s %s", title, why)
+	}
+	if d.Sandboxed && a.runsProgram(s, d) {
+		add(renew, "the sandbox of %s confines your handler or passphrase command", title)
+	}
+	if _, err := os.Stat(d.Dir); filepath.IsAbs(d.Dir) && errors.Is(err, os.ErrNotExist) {
+		advice := "restore it, or run " + a.serviceCommand(s, "install") + " with the same flags in another folder"
+		if d.NeedsDir {
+			advice += "; to start without it, " + renew
+		}
+		add(advice, "the working folder of %s is missing: %s", title, termtext.Line(d.Dir))
+	}
+	return warnings
+}
+
+// serviceCommand returns the command that installs or uninstalls a service.
+func (a *Invocation) serviceCommand(s service.Service, verb string) string {
+	if s.Role == service.RoleRelay {
+		return "ace relay " + verb + " --data " + view.ShellQuote(s.Data)
+	}
+	args := "service " + verb
+	if s.Role != service.RoleListener {
+		args += " " + string(s.Role)
+	}
+	if !a.inDataDir(s) {
+		return "ace --home " + view.ShellQuote(s.Data) + " --as " + s.Identity + " " + args
+	}
+	return a.CommandLine(s.Identity, args)
+}
+
+// inDataDir reports whether a service belongs to an identity in this command's data folder.
+func (a *Invocation) inDataDir(s service.Service) bool {
+	return s.Role != service.RoleRelay && service.Name("", s.Data) == service.Name("", a.DataDir())
+}
+
+// runsProgram reports whether an installed service runs a handler or a passphrase command.
+func (a *Invocation) runsProgram(s service.Service, d service.Definition) bool {
+	return d.RunsProgram() || !d.HasOwnSource() && a.inDataDir(s) && len(a.ConfiguredSource(s.Identity).Command) > 0
+}
+
+// ServicesOf returns the installed services of an identity, and the user's relays. The identity
+// may be "". It runs no program.
+func (a *Invocation) ServicesOf(identity string) []service.Service {
+	all := slices.DeleteFunc(a.ServiceUser().Services(), func(s service.Service) bool {
+		return s.Role != service.RoleRelay && (s.Identity != identity || !a.inDataDir(s))
+	})
+	for _, role := range []service.Role{service.RoleListener, service.RoleAPI, service.RoleWeb} { // their files may have been edited
+		s := a.Service(role, identity)
+		if service.Installed(s) && !slices.ContainsFunc(all, func(o service.Service) bool { return o.Path() == s.Path() }) {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// ServiceFindings reports each service of [Invocation.ServicesOf] that is not running, runs an
+// outdated binary or is installed wrongly.
+func (a *Invocation) ServiceFindings(ctx context.Context, identity string) (findings []ServiceWarning) {
+	for _, s := range a.ServicesOf(identity) {
+		r := a.stateOf(ctx, s)
+		if r.Problem != nil {
+			findings = append(findings, ServiceWarning{*r.Problem, a.repairAdvice(s)})
+		}
+		findings = append(findings, r.Warnings...)
+	}
+	return findings
+}
+
+// repairAdvice says what to do about a service that is not running.
+func (a *Invocation) repairAdvice(s service.Service) string {
+	advice := "see why: " + s.Logs() + "; then start it: " + s.Restart()
+	if s.ByHand {
+		return advice
+	}
+	return advice + "; or remove it: " + a.serviceCommand(s, "uninstall")
+}
