@@ -138,6 +138,8 @@ type Endpoint struct {
 
 	keepHandled atomic.Int64 // Config.KeepHandled, updated by [Endpoint.Follow]
 	keepSent    atomic.Int64 // Config.KeepSent, likewise
+
+	clockOffset atomic.Pointer[int64] // see [Endpoint.ClockOffset]
 }
 
 // Open returns an endpoint for c, creating its store if necessary. It makes no
@@ -192,6 +194,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	e.store.BoundAudit(store.AuditBounds{Seconds: c.AuditSeconds, Rows: c.AuditRows})
 	e.client = c.Network.newClient(relayclient.Config{
 		Identity: c.Identity, URLs: e.urls, Configured: presence.OwnRelays(ctx, e.store, e.relays, now), Transport: c.Transport, Trace: c.Trace, Heard: c.Heard,
+		HomeDate: e.noteRelayDate,
 	})
 	e.presence = presence.New(presence.Config{
 		Identity: c.Identity, Store: e.store, Client: e.client, Clock: c.Clock, URLs: e.urls,

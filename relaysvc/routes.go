@@ -136,6 +136,9 @@ func (s *Server) answer(to http.ResponseWriter, r *http.Request, find finder) {
 	defer s.catch(w, r)
 	w.Header()["X-Content-Type-Options"] = valueNosniff
 	w.Header()["Cache-Control"] = valueNoStore
+	if !s.config.systemClock {
+		w.Header().Set("Date", time.Unix(s.config.Clock(), 0).UTC().Format(http.TimeFormat))
+	}
 	if r.TLS != nil {
 		w.Header().Set("Strict-Transport-Security", hsts)
 	}

@@ -87,7 +87,7 @@ type Config struct {
 	// LogMetadata adds the client network and a hash of the caller's identity to
 	// request lines. The hash has a new salt at each start. Default: off.
 	LogMetadata bool
-	// Clock returns the time in Unix seconds. Default: the system clock.
+	// Clock returns the time in Unix seconds, also for the Date header. Default: the system clock.
 	Clock func() int64
 	// Elapsed returns seconds on a monotonic clock. If Clock runs ahead of it,
 	// packets and nonces are not deleted early. Default: the system's monotonic
@@ -95,6 +95,8 @@ type Config struct {
 	Elapsed func() int64
 
 	generation int64 // of a new store, for tests; 0 means the current time
+
+	systemClock bool // Clock is the default, so net/http writes the right Date header
 }
 
 // Timeouts holds the relay's time limits and intervals, each with its default.
@@ -186,6 +188,7 @@ func (c *Config) Check() error {
 		return fault.New(fault.InvalidArgument, "with TLS, the heartbeat interval (%s) must be shorter than the write timeout (%s)", c.Timeouts.Heartbeat, c.Timeouts.Write)
 	}
 	if c.Clock == nil {
+		c.systemClock = true
 		if c.Elapsed == nil {
 			c.Elapsed = Stopwatch()
 		}

@@ -212,7 +212,9 @@ func hijack(w http.ResponseWriter, r *http.Request) (*connSink, error) {
 	}
 	c := &connSink{Conn: conn, chunked: r.ProtoAtLeast(1, 1)}
 	h := w.Header()
-	h.Set("Date", time.Now().UTC().Format(http.TimeFormat))
+	if h.Get("Date") == "" {
+		h.Set("Date", time.Now().UTC().Format(http.TimeFormat))
+	}
 	h.Set("Connection", "close")
 	if c.chunked {
 		h.Set("Transfer-Encoding", "chunked")

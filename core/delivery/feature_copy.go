@@ -32,14 +32,6 @@ func (n *Node) copyForFeature(tx *store.Tx, o feature.Original, peer string, now
 	switch {
 	case err != nil:
 		return err
-	case o.Approval == feature.ApprovalMissing:
-		entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, max(source.HeldUntil, now)
-		entry.Deadline, entry.Secret = source.Deadline, source.Secret
-		if source.Secret != "" {
-			entry.Reason = ReasonSecret
-		} else if source.Reason == ReasonOverBudget {
-			entry.Reason = ReasonOverBudget
-		}
 	case do != policy.Allow:
 		entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, now+n.policy().TTL()
 	}
@@ -64,8 +56,6 @@ func (n *Node) copyForFeature(tx *store.Tx, o feature.Original, peer string, now
 		_, err = deny(tx, &entry, now)
 	case !hasContent:
 		entry.State, entry.SettledAt, entry.LastError = store.Expired, now, "the content of the file is no longer stored"
-	case AsOf(entry, now).State == store.Rejected:
-		expireApproval(&entry, now)
 	default:
 		return nil
 	}
@@ -76,7 +66,7 @@ func (n *Node) copyForFeature(tx *store.Tx, o feature.Original, peer string, now
 }
 
 // judgeCopy applies the rules to the recipient of a copy. The owner decides if a rule cannot
-// be applied. An approval of the original satisfies a rule for all peers or for a group.
+// be applied.
 func (n *Node) judgeCopy(tx *store.Tx, entry store.OutboxEntry, o feature.Original) (policy.Action, error) {
 	rules, m := n.policy(), subjectOf(entry)
 	rules.Sender = policy.Sender(o.Sender)
@@ -84,15 +74,7 @@ func (n *Node) judgeCopy(tx *store.Tx, entry store.OutboxEntry, o feature.Origin
 	if errors.Is(err, fault.InvalidArgument) {
 		return policy.Ask, nil
 	}
-	if err != nil || decision.Do != policy.Ask || o.Approval != feature.ApprovalGiven {
-		return decision.Do, err
-	}
-	if name := rules.Rules[decision.Rule-1].Peer; name != "" {
-		if _, isGroup, err := n.features.Covers(tx, name, m); err != nil || !isGroup {
-			return policy.Ask, err
-		}
-	}
-	return policy.Allow, nil
+	return decision.Do, err
 }
 
 // copyFile lets a new entry share the content of an outgoing file, if that is still stored.

@@ -61,6 +61,20 @@ func (in *incoming) processTransfer(tx *store.Tx) error {
 	if err != nil {
 		return reject(err)
 	}
+	judged := in.applyFilePacket(tx, p)
+	if _, rejected := errors.AsType[*stop](judged); !rejected {
+		return judged
+	}
+	if p.Kind.Describes() {
+		if err := tx.NoteFilePost(in.packet.From, p.fileID, in.content.ThreadID); err != nil {
+			return err
+		}
+	}
+	in.n.features.WantTurn() // a refused file leaves a mark in its room
+	return judged
+}
+
+func (in *incoming) applyFilePacket(tx *store.Tx, p filePacket) error {
 	f, stage, err := findIncoming(tx, in.packet.From, p.fileID)
 	if err != nil {
 		return err

@@ -88,6 +88,9 @@ type Config struct {
 	// Heard, if not nil, is called whenever a stream delivers data, including
 	// heartbeats.
 	Heard func()
+	// HomeDate, if not nil, is called with the Date header of each response of the home relay, and
+	// with the time that the request has taken.
+	HomeDate func(date time.Time, took time.Duration)
 
 	testOnlyResolve dial.Resolver                                  // nil: the system's
 	testOnlyWait    func(ctx context.Context, seconds int64) error // nil: a timer
@@ -110,8 +113,9 @@ type Client struct {
 	timeout       time.Duration
 	idle          time.Duration
 	wait          func(ctx context.Context, seconds int64) error
-	trace         func(Exchange) // may be nil
-	heard         func()         // may be nil
+	trace         func(Exchange)                 // may be nil
+	heard         func()                         // may be nil
+	homeDate      func(time.Time, time.Duration) // may be nil
 
 	batches *batchRoutes
 	rooms   *rooms
@@ -133,6 +137,7 @@ func New(c Config) *Client {
 		wait:       wait,
 		trace:      c.Trace,
 		heard:      c.Heard,
+		homeDate:   c.HomeDate,
 		rooms:      &rooms{},
 		batches:    &batchRoutes{relays: map[string]batchRoute{}},
 	}

@@ -179,6 +179,7 @@ func (c *Client) attemptOnce(ctx context.Context, relay string, r request, now i
 		}
 	}
 	failpoint.Here(failpoint.Request)
+	begin := time.Now()
 	res, err = pool.Do(req)
 	failpoint.Here(failpoint.Requested)
 	if err != nil {
@@ -190,6 +191,11 @@ func (c *Client) attemptOnce(ctx context.Context, relay string, r request, now i
 			err = c.mayHaveMoved(relay, "", err)
 		}
 		return nil, kept, err
+	}
+	if c.homeDate != nil && relay == c.home {
+		if date, err := http.ParseTime(res.Header.Get("Date")); err == nil {
+			c.homeDate(date, time.Since(begin))
+		}
 	}
 	if res.StatusCode != http.StatusOK {
 		defer res.Body.Close()

@@ -15,6 +15,7 @@ type Post struct {
 	Key, ReplyTo string // the author's ID for the post, and the key of the post that it answers or ""
 	Type         string
 	WrittenAt    int64  // never later than its arrival
+	Roster       int64  // the number of the author's roster, or 0
 	Own          bool   // this identity wrote it
 	MessageID    string // its message in the mailbox index
 
@@ -30,7 +31,7 @@ func (p Post) Address() string { return roomPrefix + p.Room }
 // newPost returns the record of the post that a message's thread ID names. times are upper
 // bounds for the time of writing, or 0.
 func newPost(thread threadid.Post, author, messageID, messageType string, times ...int64) Post {
-	p := Post{ID: thread.IDFor(author), Room: thread.Room, Author: author, Key: thread.ID, ReplyTo: thread.ReplyTo, Type: messageType, MessageID: messageID}
+	p := Post{ID: thread.IDFor(author), Room: thread.Room, Author: author, Key: thread.ID, ReplyTo: thread.ReplyTo, Type: messageType, Roster: thread.Roster, MessageID: messageID}
 	for _, at := range append(times, thread.WrittenAt) {
 		if at > 0 && (p.WrittenAt == 0 || at < p.WrittenAt) {
 			p.WrittenAt = at
@@ -40,19 +41,19 @@ func newPost(thread threadid.Post, author, messageID, messageType string, times 
 }
 
 const (
-	postColumns = "p.id, p.room, p.author, p.key, p.reply_to, p.type, p.written_at, p.own, p.message_id, p.sender, p.approval, p.stopped"
+	postColumns = "p.id, p.room, p.author, p.key, p.reply_to, p.type, p.written_at, p.own, p.message_id, p.sender, p.approval, p.stopped, p.roster"
 	selectPost  = "SELECT " + postColumns + " FROM post AS p WHERE "
 	// postOfCopy joins a copy, c, with its post, p.
 	postOfCopy = "room_copy AS c CROSS JOIN post AS p ON p.room = c.room AND p.key = c.post AND p.own"
 )
 
 func (p *Post) fields() []any {
-	return []any{&p.ID, &p.Room, &p.Author, &p.Key, &p.ReplyTo, &p.Type, &p.WrittenAt, &p.Own, &p.MessageID, &p.Sender, &p.Approval, &p.Stopped}
+	return []any{&p.ID, &p.Room, &p.Author, &p.Key, &p.ReplyTo, &p.Type, &p.WrittenAt, &p.Own, &p.MessageID, &p.Sender, &p.Approval, &p.Stopped, &p.Roster}
 }
 
 func (tx *Tx) addPost(p Post) error {
-	return tx.run(`INSERT INTO post (id, room, author, key, reply_to, type, written_at, own, message_id, sender, approval)
-		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`, p.ID, p.Room, p.Author, p.Key, p.ReplyTo, p.Type, p.WrittenAt, p.Own, p.MessageID, p.Sender, p.Approval)
+	return tx.run(`INSERT INTO post (id, room, author, key, reply_to, type, written_at, own, message_id, sender, approval, roster)
+		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`, p.ID, p.Room, p.Author, p.Key, p.ReplyTo, p.Type, p.WrittenAt, p.Own, p.MessageID, p.Sender, p.Approval, p.Roster)
 }
 
 // Post returns the post with an ID, and whether there is one.
@@ -135,6 +136,18 @@ func (tx *Tx) AddReceivedPost(peer, messageID string) error {
 		return err
 	}
 	return tx.addPost(newPost(thread, peer, messageID, messageType, sentAt, receivedAt))
+}
+
+// NoteFilePost records the thread ID of an unfinished incoming file if it names a post.
+// A file that never arrives can then leave a mark in its room.
+func (tx *Tx) NoteFilePost(peer, messageID, threadID string) error {
+	thread, isPost := threadid.ParsePost(threadID)
+	if !isPost {
+		return nil
+	}
+	return tx.run(`INSERT INTO room_file SELECT message_id, peer, 0, ?, ?, 0, 0 FROM file
+		WHERE message_id = ? AND peer = ? AND outgoing = 0 AND +state <> ? ON CONFLICT DO UPDATE SET examined = 0`,
+		thread.IDFor(peer), threadID, messageID, peer, FileComplete)
 }
 
 // AddCopy makes a new Outbox entry a copy of the post that its thread ID names. The first copy

@@ -24,10 +24,10 @@ func (tx *Tx) DeleteRequests(until int64) (int64, error) {
 }
 
 // DeleteSettled removes the Outbox entries that ended at or before the given
-// time and returns how many there were.
+// time and returns how many there were. A post stays until all its copies have ended by then.
 func (tx *Tx) DeleteSettled(until int64) (int64, error) {
 	tx.scrub = true
-	return tx.removeOutbox(selectSettled, until)
+	return tx.removeOutbox("SELECT seq FROM outbox AS m WHERE "+settledBy+" AND NOT "+awaitsOtherCopy+"?1)", until)
 }
 
 // removeOutbox deletes the Outbox entries whose seq a query selects, and returns their number.

@@ -162,7 +162,6 @@ const (
 type Original struct {
 	MessageID string
 	Sender    string // the policy.Sender that wrote it
-	Approval  Approval
 }
 
 // SQL is a feature's access to the store within one transaction. Arguments and
@@ -217,10 +216,9 @@ func (tx *Tx) Judge(m Message) error {
 	return tx.host.outbox.Judge(tx.Store, m, tx.Now)
 }
 
-// Copy queues an outgoing message again for another peer, also a file. If the approval is
-// missing, the copy is held until the original's approval period ends. The rules for the
-// original's sender apply, but an approval satisfies those that do not name the peer. The
-// budget does not apply. A copy that cannot be sent fails in the outbox. The next turn sends it.
+// Copy queues an outgoing message again for another peer, also a file. The rules for the original's
+// sender apply, and the budget does not. A copy that cannot be sent fails in the outbox. The next
+// turn sends it.
 func (tx *Tx) Copy(o Original, peer string) error {
 	tx.host.SendSoon(peer)
 	return tx.host.outbox.Copy(tx.Store, o, peer, tx.Now)

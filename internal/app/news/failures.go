@@ -156,6 +156,9 @@ func (s *Reader) describeNews(f Failure) string {
 		return fmt.Sprintf("message %s to %s expired without a receipt; to send it again: %s", id, peer, ace("outbox retry "+id))
 	case f.Kind == store.NewsRejected && f.Retryable:
 		return fmt.Sprintf("message %s to %s could not be opened, perhaps on an old machine; ace sends it again when the recipient renews its keys; to send it now: %s", id, peer, ace("outbox retry "+id))
+	case f.Kind == store.NewsRejected && (f.Code == string(file.NoSpace) || f.Code == string(file.TooLarge)):
+		again := ace("send " + view.ShellQuote(cmp.Or(f.PeerName, f.Peer)) + " --file FILE")
+		return fmt.Sprintf("file %s to %s was rejected (%s); when the recipient has made space or raised its limit, send it again: %s", id, peer, f.Code, again)
 	case f.Kind == store.NewsRejected:
 		return fmt.Sprintf("message %s to %s was rejected (%.64s); see %s", id, peer, f.Code, ace("outbox show "+id))
 	case !f.Resumes:

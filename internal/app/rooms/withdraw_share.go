@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/room"
@@ -104,7 +105,7 @@ func (r Service) Share(ctx context.Context, in room.Room, peer string, last int)
 	r.warnOfUnrelayed(ctx, in, "the share")
 	return view.Share{
 		Room: in.Name, RoomID: in.ID, NamedMember: view.NamedMember{ACEID: peer, PeerName: name},
-		Posts: s.Posts, LeftOut: s.LeftOut, Untold: r.named(ctx, in, s.Untold),
+		Posts: s.Posts, LeftOut: s.LeftOut, Files: s.Files, Untold: r.named(ctx, in, s.Untold),
 	}, nil
 }
 
@@ -153,7 +154,7 @@ func (r Service) warnOfUnrelayed(ctx context.Context, in room.Room, what string)
 func (r Service) explainWithdrawOrShare(err error, in room.Room, member string) error {
 	switch member = termtext.Line(member); {
 	case errors.Is(err, room.ErrNoPost):
-		return apperr.Hintf(err, "only a post in a room can be withdrawn, and ace room read ROOM shows the IDs; if you have deleted the post here, ask the room's owner to withdraw it; to stop another message, run ace outbox abandon ID")
+		return apperr.Hintf(err, "only a post in a room can be withdrawn, and ace room read ROOM shows the IDs; to stop another message, run ace outbox abandon ID")
 	case errors.Is(err, room.ErrAmbiguous):
 		return apperr.Hintf(err, "type more characters; ace room read ROOM --json shows the whole IDs")
 	case errors.Is(err, room.ErrNotAuthor):
@@ -189,7 +190,7 @@ func (r Service) ExplainMissing(ctx context.Context, err error, typed string) er
 		return apperr.Hintf(fault.New(fault.InvalidArgument, "post %s was withdrawn by %s", id, r.nameOrYou(ctx, in, t.WithdrawnBy)), "its content is deleted; see the other posts: %s", read)
 	}
 	return apperr.Hintf(fault.New(fault.InvalidArgument, "post %s is not in your mail, because %s only shared it with you", id, r.nameOrYou(ctx, in, t.SharedBy)),
-		"read it with %s, and answer it with a new post: %s", read, r.s.Command("send "+in.Name+" TEXT"))
+		"read it with %s, delete it with %s, or answer it with a new post: %s", read, r.s.Command("trash delete "+id), r.s.Command("send "+in.Name+" TEXT"))
 }
 
 // WithdrawalOf returns a sentence about the withdrawal of the post with a typed ID, or "".
@@ -236,7 +237,7 @@ func (r Service) detailsOf(ctx context.Context, in room.Room, stored room.Entry)
 		c.Shared.Damaged = c.Shared.Damaged || !found // the vault key was lost
 	case room.EntryShared:
 		c.Posts, c.Other = stored.Share()
-	case room.EntryWithdrawalUnconfirmed:
+	case room.EntryWithdrawalUnconfirmed, room.EntrySkipped, room.EntryFileRefused:
 		return Details{PostID: stored.Ref}, nil
 	default:
 		return c, nil
@@ -269,7 +270,7 @@ func (e Entry) SharedText() string {
 	return e.Details.Shared.Text
 }
 
-// withdrawOrShareSentence is [Entry.Sentence] for the entries about withdrawals and shares.
+// withdrawOrShareSentence is [Entry.Sentence] for the entries about posts.
 func (e Entry) withdrawOrShareSentence() string {
 	c, member, subject := e.Details, e.MemberName, e.MemberName
 	if e.Member.Own {
@@ -283,6 +284,13 @@ func (e Entry) withdrawOrShareSentence() string {
 		return fmt.Sprintf("A post by %s was withdrawn by %s.", member, c.OtherName)
 	case room.EntryWithdrawalUnconfirmed:
 		return fmt.Sprintf("No confirmation arrived in time from %s for the withdrawal of post %.*s. If the member has the post, ask them to delete it.", member, view.MessageIDShown, c.PostID)
+	case room.EntrySkipped:
+		return fmt.Sprintf("%s does not get your post %.*s, because it was not among the recipients that were shown for approval.", member, view.MessageIDShown, c.PostID)
+	case room.EntryFileRefused:
+		if e.Detail == string(file.TooLarge) {
+			return member + " posted a file that is larger than your files.max_size. Raise that setting, and ask for the file again."
+		}
+		return member + " posted a file that you had no space for. Delete files or raise files.max_total, and ask for the file again."
 	case room.EntrySharedPost:
 		return e.SharedHeading() + " " + e.SharedText()
 	case room.EntryShared:

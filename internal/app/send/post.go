@@ -208,12 +208,34 @@ func (s *Sender) Post(ctx context.Context, out core.Outgoing) (core.Outgoing, er
 	if err != nil {
 		return out, err
 	}
-	for _, earlier := range out.Copies {
+	unshown, err := s.unshownMembers(ctx, post)
+	if err != nil {
+		return out, err
+	}
+	for _, earlier := range slices.Concat(out.Copies, unshown) {
 		if earlier.State == room.StateSkipped && !slices.ContainsFunc(post.Copies, func(c core.Outgoing) bool { return c.To == earlier.To }) {
 			post.Copies = append(post.Copies, earlier)
 		}
 	}
 	return post, nil
+}
+
+// unshownMembers returns a skipped copy for each member of whom the author learnt after a post was held.
+func (s *Sender) unshownMembers(ctx context.Context, post core.Outgoing) (skipped []core.Outgoing, err error) {
+	if post.HeldAt == 0 {
+		return nil, nil
+	}
+	roomID, _ := room.ParseAddress(post.To)
+	peers, err := s.Rooms().Skipped(ctx, roomID, post.PostID)
+	if err != nil || len(peers) == 0 {
+		return nil, err
+	}
+	where, _, err := s.Rooms().Find(ctx, roomID)
+	for _, peer := range peers {
+		m, _ := where.Member(peer)
+		skipped = append(skipped, core.Outgoing{To: peer, PeerName: where.Name + "/" + m.Name, State: room.StateSkipped, Reason: room.ReasonNotShown})
+	}
+	return skipped, err
 }
 
 // Refresh is [Sender.Current] for a message or a post.
@@ -307,7 +329,7 @@ func (w *outboxWaiter) waitForPost(ctx context.Context, post core.Outgoing, want
 // does not count.
 func hasFailed(c core.Outgoing) bool {
 	if c.State == room.StateSkipped {
-		return c.Reason != room.ReasonBlocked && c.Reason != room.ReasonPolicy
+		return c.Reason != room.ReasonBlocked && c.Reason != room.ReasonPolicy && c.Reason != room.ReasonNotShown
 	}
 	return Outcome(c) != nil
 }

@@ -6,9 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
@@ -25,7 +27,7 @@ func newTrashDeleteCmd(a *command.Invocation) *cobra.Command {
 		Use:               "delete MESSAGE_ID... [flags]",
 		ValidArgsFunction: a.Complete(-1, command.ReceivedValues),
 		Short:             "Delete messages now",
-		Long:              "Delete received or outgoing messages now, from any folder." + deletionHelp,
+		Long:              "Delete received or outgoing messages now, from any folder, or posts that a\nmember has shared with you." + deletionHelp,
 		Example: `  ace trash delete 3f2a9c1e
   ace search from:builds --jq '.[].message_id' | xargs ace trash delete --yes`,
 	}
@@ -40,10 +42,18 @@ func newTrashDeleteCmd(a *command.Invocation) *cobra.Command {
 		}
 		defer s.Close()
 		var positions []mailbox.Position
+		var extra deletionExtras
 		for _, id := range ids {
+			if postID := rooms.Of(s).FindShared(ctx, id); postID != "" {
+				extra.shared = append(extra.shared, postID)
+				continue
+			}
 			m, err := findMessage(ctx, s, id, sender)
 			if err != nil {
 				return apperr.Hintf(err, "nothing was deleted; ace search in:all shows the message IDs, and --from PEER selects a sender")
+			}
+			if m.Outgoing && m.IsPost() && m.State != core.StatePendingApproval {
+				extra.withdraw = s.Command("room withdraw " + m.PostID[:view.MessageIDShown])
 			}
 			selection, err := selectionOf(ctx, s, m, *whole)
 			if err != nil {
@@ -56,7 +66,9 @@ func newTrashDeleteCmd(a *command.Invocation) *cobra.Command {
 			positions = append(positions, more...)
 		}
 		slices.Sort(positions)
-		return runDelete(ctx, a, s, slices.Compact(positions), *dry)
+		slices.Sort(extra.shared)
+		extra.shared = slices.Compact(extra.shared)
+		return runDelete(ctx, a, s, slices.Compact(positions), extra, *dry)
 	})
 }
 
@@ -81,7 +93,7 @@ func newTrashEmptyCmd(a *command.Invocation) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return runDelete(ctx, a, s, trash.Messages, *dry)
+		return runDelete(ctx, a, s, trash.Messages, deletionExtras{}, *dry)
 	})
 }
 
@@ -104,20 +116,33 @@ func (r deletedResult) Render(p *view.Page) {
 	}
 }
 
-func runDelete(ctx context.Context, a *command.Invocation, s *app.Session, positions []mailbox.Position, dry bool) error {
-	switch {
-	case dry && len(positions) == 0:
+// deletionExtras is what a deletion has to do with rooms.
+type deletionExtras struct {
+	shared   []string // the IDs of the shared posts to delete, which are no messages
+	withdraw string   // the command that withdraws a deleted own post, or ""
+}
+
+func runDelete(ctx context.Context, a *command.Invocation, s *app.Session, positions []mailbox.Position, extra deletionExtras, dry bool) error {
+	switch n := len(positions) + len(extra.shared); {
+	case dry && n == 0:
 		return a.PrintJSON(deletionPlan{Action: "none"})
 	case dry:
-		return a.PrintJSON(deletionPlan{"delete", len(positions)})
-	case len(positions) > 0:
-		if err := a.Confirm(ctx, "Permanently delete "+view.Count(len(positions), "message")+"?"); err != nil {
+		return a.PrintJSON(deletionPlan{"delete", n})
+	case n > 0:
+		if err := a.Confirm(ctx, "Permanently delete "+view.Count(n, "message")+"?"); err != nil {
 			return err
 		}
 	}
 	d, err := s.DeleteMessages(ctx, mailbox.Selection{Messages: positions})
+	var shared int
+	if err == nil && len(extra.shared) > 0 {
+		shared, err = s.Rooms().DeleteShared(ctx, extra.shared)
+	}
 	if err != nil {
 		return err
 	}
-	return a.Print(deletedResult{d.Deleted, d.Kept})
+	if extra.withdraw != "" {
+		a.Say("Members keep their copies of your post. To take it back: %s", extra.withdraw)
+	}
+	return a.Print(deletedResult{d.Deleted + shared, d.Kept})
 }

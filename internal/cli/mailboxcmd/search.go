@@ -1,6 +1,7 @@
 package mailboxcmd
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -10,8 +11,10 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
 // NewSearchCmd returns ace search.
@@ -21,7 +24,8 @@ func NewSearchCmd(a *command.Invocation) *cobra.Command {
 		Short: "Search received and outgoing messages",
 		Long: `Search received and outgoing messages, newest first. Messages are stored
 encrypted and have no text index, so the search decrypts them one by one. It
-prints each hit as it finds it; --json prints one array at the end.
+prints each hit as it finds it; --json prints one array at the end. Posts
+that a member has shared with you are found too.
 
 A message must match every part of the query:
 
@@ -65,15 +69,36 @@ func runSearch(ctx context.Context, a *command.Invocation, query string, limit i
 		return app.AsUsage(err)
 	}
 	warn(a, warnings)
+	shared, err := rooms.Of(s).SearchShared(ctx, f)
+	if err != nil {
+		return err
+	}
 	unprinted, found := searchHits{}, 0
-	err = s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
-		found++
-		if !a.Flags.JSON {
-			return a.Print(searchHits{newSearchHit(m)})
+	show := func(h searchHit) error {
+		if limit > 0 && found == limit {
+			return nil
 		}
-		unprinted = append(unprinted, newSearchHit(m))
+		if found++; !a.Flags.JSON {
+			return a.Print(searchHits{h})
+		}
+		unprinted = append(unprinted, h)
 		return nil
+	}
+	showSharedSince := func(at int64) (err error) {
+		for ; err == nil && len(shared) > 0 && shared[0].At >= at; shared = shared[1:] {
+			err = show(newSharedHit(shared[0]))
+		}
+		return err
+	}
+	err = s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
+		if err := showSharedSince(m.At + 1); err != nil {
+			return err
+		}
+		return show(newSearchHit(m))
 	})
+	if err == nil {
+		err = showSharedSince(0)
+	}
 	if err != nil {
 		return err
 	}
@@ -94,7 +119,9 @@ type searchHit struct {
 	Type      string             `json:"type"`
 	State     string             `json:"state"`
 	Folder    mailbox.Folder     `json:"folder"`
-	At        int64              `json:"at"` // when it was received or queued
+	At        int64              `json:"at"`                   // when it was received or queued
+	WrittenAt int64              `json:"written_at,omitempty"` // of a post
+	Shared    *view.SharedClaim  `json:"shared,omitempty"`
 	Damaged   bool               `json:"damaged"`
 	Untrusted view.BodyUntrusted `json:"untrusted"`
 }
@@ -109,6 +136,15 @@ func newSearchHit(m mailbox.Message) searchHit {
 	if m.Outgoing {
 		h.Direction = "out"
 	}
+	if m.IsPost() {
+		h.WrittenAt = m.ShownAt()
+	}
+	return h
+}
+
+func newSharedHit(shared rooms.SharedHit) searchHit {
+	h := newSearchHit(shared.Message)
+	h.Shared = shared.Entry.SharedClaim()
 	return h
 }
 
@@ -125,14 +161,18 @@ type searchHits []searchHit
 func (r searchHits) Render(p *view.Page) {
 	for _, h := range r {
 		text := preview(p, view.MessageResult{Type: h.Type, Damaged: h.Damaged, Untrusted: h.Untrusted})
+		if h.Shared != nil {
+			text = "[shared as written by " + termtext.Line(h.Shared.Untrusted.AuthorName) + "] " + text
+		}
+		at := p.Time(cmp.Or(h.WrittenAt, h.At))
 		direction := map[string]string{"in": "from", "out": "to"}[h.Direction]
 		if !p.TTY {
-			p.Row(h.MessageID, direction, h.peer(p), p.Time(h.At), h.State, string(h.Folder), text)
+			p.Row(h.MessageID, direction, h.peer(p), at, h.State, string(h.Folder), text)
 			continue
 		}
 		if h.Folder != mailbox.Inbox {
 			text = "[" + string(h.Folder) + "] " + text
 		}
-		streamRow(p, []int{0, peerWidth, timeWidth}, p.PostOrMessageID(h.PostID, h.MessageID), direction+" "+h.peer(p), p.Time(h.At), text)
+		streamRow(p, []int{0, peerWidth, timeWidth}, p.PostOrMessageID(h.PostID, h.MessageID), direction+" "+h.peer(p), at, text)
 	}
 }

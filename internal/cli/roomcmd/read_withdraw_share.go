@@ -7,20 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/feature/room"
 )
 
-// stateShared is the state of a post that another member has shared.
-const stateShared = "shared"
-
-// sharedClaim is what only the sharer of a post vouches for.
-type sharedClaim struct {
-	Untrusted statedAuthor `json:"untrusted"`
-
-	heading string
-}
-
-type statedAuthor struct {
-	Author     string `json:"author"`
-	AuthorName string `json:"author_name"`
-}
+type sharedClaim = view.SharedClaim
 
 // newSharedPost lists a shared post as from its sharer, so that no program takes it for a message
 // from its stated author. It has no message, so the post's ID also serves as its message ID.
@@ -29,8 +16,8 @@ func newSharedPost(e rooms.Entry) post {
 	return post{
 		MessageID: c.PostID, Direction: "in", From: c.Other, PeerName: &c.OtherName,
 		RoomFields: view.RoomFields{Room: e.Room.Name, RoomID: e.Room.ID, PostID: c.PostID}, InReplyTo: view.OrNull(c.Shared.Answers),
-		Type: profile.TextType, State: stateShared, At: e.At, WrittenAt: e.At, Damaged: c.Shared.Damaged,
-		Shared:    &sharedClaim{statedAuthor{e.Member.ID, e.MemberName}, e.SharedHeading()},
+		Type: profile.TextType, State: rooms.StateShared, At: e.At, WrittenAt: e.At, Damaged: c.Shared.Damaged,
+		Shared:    e.SharedClaim(),
 		Untrusted: view.BodyUntrusted{Body: profile.TextBody(c.Shared.Text).Canonical()},
 	}
 }
@@ -41,7 +28,7 @@ func (r post) sharedHead(p *view.Page) []string {
 	if r.InReplyTo != nil {
 		head = append(head, "answers "+p.PostOrMessageID(*r.InReplyTo, *r.InReplyTo))
 	}
-	return append(head, r.Shared.heading)
+	return append(head, r.Shared.Heading)
 }
 
 // detailFields are the details of an entry about a withdrawal or a share.

@@ -20,7 +20,8 @@ func newWithdrawCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Take a post back from all members",
 		Long: `Take back a post of your own, or any post of a room that you own. Members delete
 its text or file and keep a mark in its place. Copies that have not left yet are
-stopped. You cannot undo this.
+stopped. You cannot undo this. It also works for a post that you have deleted
+here. Repeat the command to ask the members again.
 
 A member may already have read or copied the post, so replace a secret that you
 have posted. The result names the members who keep the post because their ace is

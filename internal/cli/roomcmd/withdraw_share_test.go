@@ -35,6 +35,16 @@ func TestWithdrawAndShare(t *testing.T) {
 		t.Errorf("the newcomer's inbox has:\n%s", inbox)
 	}
 	s.says(apperr.ExitPermanent, "only shared it with you", "cy reply "+postID+" thanks")
+	for query, want := range map[string]string{"HUNTER2": "sharedteam/annteam/bob", "from:team/bob": "sharedteam/annteam/bob", "hunter2 is:unread": "", "hunter3": ""} {
+		if got := s.Try(args("cy search " + query + " --jq .[]|.state+.peer_name+.shared.untrusted.author_name")...).Out; strings.TrimSpace(got) != want {
+			t.Errorf("the search for %s finds %q", query, got)
+		}
+	}
+	other := s.run("cy room read team --jq .[]|select(.shared.untrusted.author_name!=\"team/bob\").post_id")
+	s.says(0, "deleted 1 message", "cy trash delete --yes "+other[:8])
+	if shown := s.run("cy room read team"); strings.Count(shown, "Shared by team/ann") != 1 {
+		t.Errorf("after a deletion, the newcomer reads:\n%s", shown)
+	}
 
 	s.Env["ACE_SENDER"] = "agent"
 	s.says(apperr.ExitNotAllowed, "cannot share", "ann room share team cy --last 1")
@@ -50,7 +60,7 @@ func TestWithdrawAndShare(t *testing.T) {
 	delete(s.Env, "ACE_SENDER")
 
 	s.says(0, "Withdrew post "+postID[:8], "bob room withdraw "+copyID[:8])
-	s.says(0, "withdrawn already", "bob room withdraw "+postID)
+	s.says(0, "asked again", "bob room withdraw "+postID)
 	for _, name := range []string{"ann", "bob", "cy"} {
 		if shown := s.run(name + " room read team --all"); strings.Contains(shown, "hunter2") || !strings.Contains(shown, "withdrew a post") {
 			t.Errorf("%s reads:\n%s", name, shown)

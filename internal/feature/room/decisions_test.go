@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -63,31 +62,23 @@ func askFor(peers ...string) (p policy.Policy) {
 }
 
 // Bob posts before he learns that Dan has joined, and that the recipient of one copy is gone.
-func TestLateCopyInheritsTheDecision(t *testing.T) {
+func TestOnlyAPostThatNeededNoApprovalGetsALateCopy(t *testing.T) {
 	t.Parallel()
 	text := "token ghp_" + strings.Repeat("aB3xK9mQ7zL2", 3)
 	secrets := policy.Policy{Secrets: policy.Ask}
-	const none, held = "", core.StatePendingApproval
 	for name, c := range map[string]struct {
 		policy        policy.Policy
-		decide        decision
-		wait          int64
-		state, reason string // of Dan's copy
-		text          string // that Dan gets, after an approval if his copy needs one
+		before, after decision // Bob learns of Dan between them
+		text          string   // that Dan gets
+		skipped       bool
 	}{
-		"not held":              {state: core.StateDelivered, text: text},
-		"abandoned":             {decide: abandon, state: none},
-		"secret":                {policy: secrets, state: held, reason: delivery.ReasonSecret, text: text},
-		"budget":                {policy: policy.Policy{Budget: policy.Budget{PerHour: 1}}, state: held, reason: delivery.ReasonOverBudget, text: text},
-		"rule for the room":     {policy: askFor("team"), state: held, text: text},
-		"rule for one member":   {policy: askFor("team/eve"), state: held, text: text},
-		"not approved in time":  {policy: secrets, wait: 2 * hour, state: core.StateRejected, reason: delivery.ReasonApprovalExpired, text: text},
-		"denied":                {policy: secrets, decide: deny, state: none},
-		"withdrawn":             {policy: secrets, decide: withdraw, state: none},
-		"abandoned while held":  {policy: secrets, decide: abandon, state: none},
-		"approved":              {policy: secrets, decide: approve, state: core.StateDelivered, text: text},
-		"approved under a rule": {policy: askFor("team"), decide: approve, state: core.StateDelivered, text: text},
-		"edited":                {policy: secrets, decide: edit, state: core.StateDelivered, text: "edited"},
+		"not held":            {text: text},
+		"abandoned":           {before: abandon},
+		"denied":              {policy: secrets, before: deny},
+		"withdrawn":           {policy: secrets, before: withdraw},
+		"approved":            {policy: askFor("team"), before: approve, skipped: true},
+		"edited":              {policy: secrets, before: edit, skipped: true},
+		"approved afterwards": {policy: askFor("team/eve"), after: approve, skipped: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -98,67 +89,31 @@ func TestLateCopyInheritsTheDecision(t *testing.T) {
 			w.must(ann.rooms().Transfer(t.Context(), ann.room().ID, eve.ACEID()))
 			settle(team...)
 			bob.reopenAsAgent(c.policy)
-			if c.policy.Budget.PerHour > 0 {
-				bob.post("uses up the budget")
-			}
 			w.now.Add(60)
 			w.must(ann.rooms().Leave(t.Context(), ann.room().ID))
 			eve.pull()
 			dan.join(eve.link(1))
 			settle(eve, dan)
 			post := bob.post(text)
-			if c.decide != nil {
-				_, err := c.decide(bob, bob.copyFor(post, eve).MessageID)
-				w.must(err)
+			for _, decide := range []decision{c.before, c.after} {
+				if decide != nil {
+					w.must(errOf(decide(bob, bob.copyFor(post, eve).MessageID)))
+					bob.run()
+				}
+				settle(bob, eve, dan)
 			}
-			w.now.Add(c.wait)
-			settle(bob, eve, dan)
-			late := bob.copyFor(post, dan)
-			if late.State != c.state || late.Reason != c.reason {
-				t.Fatalf("the late copy is %q (%s), want %q (%s)", late.State, late.Reason, c.state, c.reason)
+			if got := strings.Join(dan.posts(), ","); got != c.text || (bob.copyFor(post, dan).State != "") != (c.text != "") {
+				t.Errorf("dan has %q, want %q; his copy is %q", got, c.text, bob.copyFor(post, dan).State)
 			}
-			if c.state == held || c.state == core.StateRejected {
-				dan.wantPosts()
-				_, err := approve(bob, late.MessageID)
-				w.must(err)
-				bob.run()
-				settle(bob, dan)
-			}
-			if got := strings.Join(dan.posts(), ","); got != c.text {
-				t.Errorf("dan has %q, want %q", got, c.text)
+			skipped, err := bob.rooms().Skipped(t.Context(), post.Room, post.IDFor(bob.ACEID()))
+			if w.must(err); slices.Contains(skipped, dan.ACEID()) != c.skipped || c.skipped && len(eve.posts()) != 1 {
+				t.Errorf("bob has skipped %q, and eve has %q", skipped, eve.posts())
 			}
 		})
 	}
 }
 
-// Eve has the only copy that needs approval. What happens to her does not decide the post.
-func TestLateCopyIgnoresTheFateOfARecipient(t *testing.T) {
-	t.Parallel()
-	for name, fate := range map[string]func(ann, bob, eve *user){
-		"removed":  func(ann, _, eve *user) { ann.remove(eve) },
-		"revoked":  func(_, bob, eve *user) { _, err := bob.Revoke(bob.t.Context(), eve.ACEID()); bob.must(err) },
-		"restored": func(_, bob, _ *user) { bob.backup()() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			w := newWorld(t, 1)
-			team := w.team("ann", "bob", "eve")
-			ann, bob, eve, dan := team[0], team[1], team[2], w.add("dan")
-			bob.reopenAsAgent(askFor("team/eve"))
-			dan.join(ann.link(1))
-			ann.pull()
-			post := bob.post("held")
-			fate(ann, bob, eve)
-			settle(bob, ann, dan)
-			if late := bob.copyFor(post, dan); late.State != core.StatePendingApproval {
-				t.Errorf("the late copy is %q", late.State)
-			}
-			dan.wantPosts()
-		})
-	}
-}
-
-func TestRuleForALateMemberOutlastsAnApproval(t *testing.T) {
+func TestARuleAppliesToTheCopyForALateMember(t *testing.T) {
 	t.Parallel()
 	for do, want := range map[policy.Action]string{policy.Ask: core.StatePendingApproval, policy.Deny: core.StateRejected} {
 		t.Run(string(do), func(t *testing.T) {
@@ -166,15 +121,13 @@ func TestRuleForALateMemberOutlastsAnApproval(t *testing.T) {
 			w := newWorld(t, 1)
 			team := w.team("ann", "bob")
 			ann, bob, dan, fay := team[0], team[1], w.add("dan"), w.add("fay")
-			bob.reopenAsAgent(policy.Policy{Rules: []policy.Rule{{Peer: dan.ACEID(), Do: do}, {Do: policy.Ask}}})
+			bob.reopenAsAgent(policy.Policy{Rules: []policy.Rule{{Peer: dan.ACEID(), Do: do}}})
 			for _, u := range []*user{dan, fay} {
 				u.join(ann.link(1))
 				ann.pull()
 				w.now.Add(60)
 			}
 			post := bob.post("hello")
-			_, err := approve(bob, bob.copyFor(post, ann).MessageID)
-			w.must(err)
 			settle(w.users...)
 			if got := bob.copyFor(post, dan).State; got != want {
 				t.Errorf("dan's copy is %q, want %q", got, want)

@@ -24,6 +24,7 @@ type (
 	Place      = post.Place
 	Post       = post.Post
 	Share      = post.Share
+	SharedRef  = post.SharedRef
 	SharedPost = post.SharedPost
 	Span       = post.Span
 	Trace      = post.Trace
@@ -43,6 +44,9 @@ const (
 	EntrySharedPost            = post.EntrySharedPost
 	EntryShared                = post.EntryShared
 	EntryShareFailed           = post.EntryShareFailed
+	EntrySkipped               = post.EntrySkipped
+	EntryFileRefused           = post.EntryFileRefused
+	ReasonNotShown             = post.ReasonNotShown
 	MaxShare                   = post.MaxShare
 	ShareFailedFull            = post.ShareFailedFull
 	ShareFailedRefused         = post.ShareFailedRefused
@@ -211,4 +215,19 @@ func (r Rooms) Withdraw(ctx context.Context, prefix string, by Caller) (Withdraw
 // UnrelayedPostTasks is [post.Posts.UnrelayedTasks].
 func (r Rooms) UnrelayedPostTasks(ctx context.Context, roomID string) ([]string, error) {
 	return r.posts().UnrelayedTasks(ctx, roomID)
+}
+
+// Skipped is [post.Posts.Skipped].
+func (r Rooms) Skipped(ctx context.Context, roomID, postID string) ([]string, error) {
+	return r.posts().Skipped(ctx, roomID, postID)
+}
+
+// SharedPosts is [post.Posts.SharedPosts].
+func (r Rooms) SharedPosts(ctx context.Context) ([]SharedRef, error) {
+	return r.posts().SharedPosts(ctx)
+}
+
+// DeleteShared is [post.Posts.DeleteShared].
+func (r Rooms) DeleteShared(ctx context.Context, postIDs []string) (int, error) {
+	return r.posts().DeleteShared(ctx, postIDs)
 }

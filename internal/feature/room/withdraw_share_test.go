@@ -65,6 +65,10 @@ func (u *user) wantHistory(want ...string) {
 			got = append(got, fmt.Sprintf("%s shared %d with %s", name(e.Member), posts, name(to)))
 		case room.EntryWithdrawalUnconfirmed:
 			got = append(got, "unconfirmed by "+name(e.Member))
+		case room.EntrySkipped:
+			got = append(got, "skipped "+name(e.Member))
+		case room.EntryFileRefused:
+			got = append(got, e.Detail+" from "+name(e.Member))
 		case room.EntryShareFailed:
 			got = append(got, name(e.Member)+": "+e.Detail)
 		}
@@ -122,8 +126,11 @@ func TestTheAuthorAndTheOwnerWithdrawAPost(t *testing.T) {
 	settle(team...)
 	for _, u := range team {
 		u.wantHistory("withdrawn by bob", "withdrawn by ann", "post by bob")
-		if n := u.count("room_task WHERE body <> ''"); n != 0 || !u.withdraw(posts[0], bob).Repeated {
-			t.Errorf("%s has %d tasks, or has withdrawn a post twice", u.name, n)
+		if n := u.count("room_task WHERE body <> ''"); n != 0 {
+			t.Errorf("%s has %d tasks", u.name, n)
+		}
+		if again := u.withdraw(posts[0], bob); !again.Repeated || (len(again.Told) == 2) != (u != cat) {
+			t.Errorf("%s repeats the withdrawal: %+v", u.name, again)
 		}
 	}
 	cat.wantPosts("stays")

@@ -1,12 +1,46 @@
 package post
 
 import (
+	"context"
+
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
 )
 
-// This file decides which posts a member gets of whom the author learns late.
+// A member of whom the author learns late gets the posts that were written after its join. The two
+// times are from different machines, so each machine corrects its own by its relay's clock.
+//
+// The recipients of a post that needs approval are fixed when it is held. Whatever shows the post to
+// a person therefore shows everybody who gets it, however long the decision takes.
+
+// EntrySkipped says that its member does not get a post of this identity, because the post needed
+// approval and the member was not among its recipients. Its Ref is the post's ID.
+const EntrySkipped EntryKind = "skipped"
+
+// RelayNow returns the time of a join for a roster.
+func (tx Tx) RelayNow() int64 {
+	offset, _ := tx.posts.Endpoint.ClockOffset()
+	return tx.Now + offset
+}
+
+// recordClockOffset stores the correction for the time of a new post, if it is known.
+func (tx Tx) recordClockOffset(p Post) error {
+	if offset, known := tx.posts.Endpoint.ClockOffset(); known {
+		return tx.Run("UPDATE post SET clock_offset = ? WHERE id = ?", offset, p.IDFor(tx.Self))
+	}
+	return nil
+}
+
+// Skipped returns the ACE IDs of the members with an [EntrySkipped] for a post.
+func (r Posts) Skipped(ctx context.Context, roomID, postID string) (peers []string, err error) {
+	err = r.view(ctx, func(tx Tx) error {
+		peers, err = tx.Texts("SELECT member FROM room_entry INDEXED BY room_entry_change WHERE kind <> 'post' AND room = ? AND +kind = ? AND ref = ?",
+			roomID, string(EntrySkipped), postID)
+		return err
+	})
+	return peers, err
+}
 
 // NoteJoin has [Tx.CatchUp] look at a new member.
 func (tx Tx) NoteJoin(room, peer string) error {
@@ -40,8 +74,8 @@ func (tx Tx) catchUpWith(m membership) error {
 		return tx.Run("UPDATE room_member SET catch_up = 0 WHERE room = ? AND peer = ?", m.room, m.peer)
 	}
 	missed, err := tx.Texts(`SELECT id FROM post AS p WHERE room = ?1 AND ?2 <> ?3 AND own AND NOT stopped AND NOT earlier
-		AND written_at >= (SELECT joined_at FROM room_member JOIN room ON id = room WHERE room = ?1 AND peer = ?2 AND NOT gone AND state = 'member')
-		AND NOT EXISTS (SELECT 1 FROM room_copy WHERE room = ?1 AND post = p.key AND peer = ?2) ORDER BY +rowid`, m.room, m.peer, tx.Self)
+		AND written_at + coalesce(clock_offset, ?4) >= (SELECT joined_at FROM room_member JOIN room ON id = room WHERE room = ?1 AND peer = ?2 AND NOT gone AND state = 'member')
+		AND NOT EXISTS (SELECT 1 FROM room_copy WHERE room = ?1 AND post = p.key AND peer = ?2) ORDER BY +rowid`, m.room, m.peer, tx.Self, tx.RelayNow()-tx.Now)
 	for i := 0; err == nil && i < len(missed); i++ {
 		err = tx.copyPost(m, missed[i])
 	}
@@ -51,22 +85,23 @@ func (tx Tx) catchUpWith(m membership) error {
 	return tx.Run("UPDATE room_member SET catch_up = 0 WHERE room = ? AND peer = ?", m.room, m.peer)
 }
 
-// copyPost queues a post for one more member. The copy inherits the decision about the post,
-// even if the rules treat its recipient differently.
+// copyPost queues a post for one more member, unless it has needed approval.
 func (tx Tx) copyPost(to membership, postID string) error {
 	p, _, err := tx.Store.Post(postID)
 	if err != nil {
 		return err
 	}
-	// The copies also have the reason for a hold and the content of a file.
+	if feature.Approval(p.Approval) != feature.ApprovalNotNeeded {
+		return tx.addOnce(to.room, Entry{Kind: EntrySkipped, Member: to.peer, At: tx.Now, Ref: postID})
+	}
+	// Only some copies may still have the content of a file.
 	ids, err := tx.Texts(`SELECT message_id FROM room_copy c JOIN outbox o USING (message_id) WHERE room = ?1 AND post = ?2
-		ORDER BY ?3 AND o.state = 'pending_approval' DESC,
-			o.type = ?4 AND EXISTS (SELECT 1 FROM file f WHERE f.message_id = c.message_id AND +f.outgoing = 1 AND +f.blob <> '') DESC, message_id <> ?5`,
-		p.Room, p.Key, feature.Approval(p.Approval) == feature.ApprovalMissing, file.ID, p.MessageID)
+		ORDER BY o.type = ?3 AND EXISTS (SELECT 1 FROM file f WHERE f.message_id = c.message_id AND +f.outgoing = 1 AND +f.blob <> '') DESC, message_id <> ?4`,
+		p.Room, p.Key, file.ID, p.MessageID)
 	for i := 0; err == nil && i < len(ids); i++ {
 		var e store.OutboxEntry
 		if e, _, err = tx.Store.Outbox(ids[i]); err == nil && e.Damaged == nil {
-			return tx.Copy(feature.Original{MessageID: ids[i], Sender: p.Sender, Approval: feature.Approval(p.Approval)}, to.peer)
+			return tx.Copy(feature.Original{MessageID: ids[i], Sender: p.Sender}, to.peer)
 		}
 	}
 	return err

@@ -10,13 +10,14 @@ import (
 )
 
 // StateSkipped is the state of a member for whom no copy was queued. Such an element of
-// [core.Outgoing.Copies] has a Reason and no MessageID. It is not stored.
+// [core.Outgoing.Copies] has a Reason and no MessageID. The outbox does not store it.
 const StateSkipped = "skipped"
 
 // The reasons for [StateSkipped] that are the user's own decision. Any other is an error code.
 const (
-	ReasonBlocked = "blocked"
-	ReasonPolicy  = "denied_by_policy"
+	ReasonBlocked  = "blocked"
+	ReasonPolicy   = "denied_by_policy"
+	ReasonNotShown = "not_shown_for_approval" // see [EntrySkipped]
 )
 
 // ParseAddress returns the room's ID if to is a result of [Address].

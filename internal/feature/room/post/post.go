@@ -58,8 +58,11 @@ func (r Posts) NewPost(ctx context.Context, roomID, replyTo, requestID string) (
 		if d, err = tx.repeatedPost(room, requestID); err != nil || d.ID != "" {
 			return err
 		}
-		// tx.Now has only seconds. The milliseconds in the ID order the posts of one second.
-		d = Draft{Post: Post{Room: room.ID, Roster: room.Number, ID: threadid.NewPostIDAt(time.Now().UnixMilli()), ReplyTo: replyTo}}
+		millis, err := tx.nowMillis(room.ID)
+		if err != nil {
+			return err
+		}
+		d = Draft{Post: Post{Room: room.ID, Roster: room.Number, ID: threadid.NewPostIDAt(millis), ReplyTo: replyTo}}
 		for _, m := range room.Present() {
 			if refused, err := tx.IsRefused(m.ACEID); err != nil {
 				return err
@@ -78,6 +81,15 @@ func (r Posts) NewPost(ctx context.Context, roomID, replyTo, requestID string) (
 		return nil
 	})
 	return d, err
+}
+
+// nowMillis returns the time for the ID of a new post, whose milliseconds order the posts of one
+// second. The endpoint's clock has only seconds, and need not be the system's.
+func (tx Tx) nowMillis(room string) (int64, error) {
+	if now := time.Now(); now.Unix() >= tx.Now && now.Unix() <= tx.Now+1 {
+		return now.UnixMilli(), nil
+	}
+	return tx.lastIn(room, tx.Now)
 }
 
 func (tx Tx) repeatedPost(room roomstate.Room, requestID string) (d Draft, err error) {
@@ -122,8 +134,8 @@ func (tx Tx) Decided(m feature.Message, d feature.Decision) error {
 			return err
 		}
 	}
-	return tx.Run("UPDATE post SET stopped = ?, approval = iif(?, ?, approval) WHERE id = ?",
-		d == feature.Stop, d == feature.Approve, int64(feature.ApprovalGiven), p.IDFor(tx.Self))
+	return tx.Run("UPDATE post SET stopped = ?, approval = iif(? AND approval = ?, ?, approval) WHERE id = ?",
+		d == feature.Stop, d == feature.Approve, int64(feature.ApprovalMissing), int64(feature.ApprovalGiven), p.IDFor(tx.Self))
 }
 
 // Queued records a copy of this identity's post, and reports whether it is the first.
@@ -146,6 +158,9 @@ func (tx Tx) Queued(p Post, m feature.Message) (first bool, err error) {
 		return false, nil
 	}
 	if err := tx.recordToken(p); err != nil {
+		return false, err
+	}
+	if err := tx.recordClockOffset(p); err != nil {
 		return false, err
 	}
 	if err := tx.exemptAnswer(p); err != nil {

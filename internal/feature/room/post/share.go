@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
@@ -41,6 +42,7 @@ var (
 type Share struct {
 	Posts   int
 	LeftOut int      // the texts that were damaged or too large
+	Files   int      // the files among and after those texts, which a share cannot carry
 	Untold  []string // the ACE IDs of the members who cannot get the notice of the share
 }
 
@@ -95,6 +97,9 @@ func (tx Tx) share(room roomstate.Room, peer string, last int) (s Share, err err
 		notice.Count += len(posts)
 	}
 	s = Share{Posts: notice.Count, LeftOut: leftOut}
+	if s.Files, err = tx.countFiles(room.ID, last); err != nil {
+		return s, err
+	}
 	for _, m := range room.Present() {
 		if m.ACEID == tx.Self {
 			continue
@@ -110,12 +115,28 @@ func (tx Tx) share(room roomstate.Room, peer string, last int) (s Share, err err
 	return s, tx.addNotice(tx.Self, notice)
 }
 
+// sharable selects the entries, e, of the room ?1 that a share considers: those of the kind ?2, and
+// the posts, p, of the type ?3 whose approval is not ?4.
+const sharable = ` FROM room_entry AS e LEFT JOIN mail AS m ON m.source = e.source
+	LEFT JOIN post AS p ON e.kind = 'post' AND p.room = e.room AND p.key = e.ref AND iif(e.source < 0, p.own, p.author = e.member)
+	WHERE e.room = ?1 AND (+e.kind = ?2 OR p.type = ?3 AND m.folder <> 'trash' AND NOT p.stopped AND p.approval <> ?4) `
+
+// countFiles returns the number of files since the oldest of the last texts. With fewer texts than
+// that, it counts all files.
+func (tx Tx) countFiles(room string, last int) (int, error) {
+	var since, files int64
+	missing := int64(feature.ApprovalMissing)
+	_, err := tx.Row("SELECT e.at"+sharable+"ORDER BY e.at DESC LIMIT 1 OFFSET ?5", []any{room, string(EntrySharedPost), profile.TextType, missing, int64(last - 1)}, &since)
+	if err == nil {
+		_, err = tx.Row("SELECT count(*)"+sharable+"AND e.at >= ?5", []any{room, "", file.ID, missing, since}, &files)
+	}
+	return int(files), err
+}
+
 // chooseParts returns the IDs of the last text posts, oldest first, grouped into messages.
 func (tx Tx) chooseParts(room string, last int) (parts [][]string, leftOut int, err error) {
-	ids, err := tx.Texts(`SELECT coalesce(p.id, e.ref) FROM room_entry AS e LEFT JOIN mail AS m ON m.source = e.source
-		LEFT JOIN post AS p ON e.kind = 'post' AND p.room = e.room AND p.key = e.ref AND iif(e.source < 0, p.own, p.author = e.member)
-		WHERE e.room = ? AND (+e.kind = ? OR p.type = ? AND m.folder <> 'trash' AND NOT p.stopped AND p.approval <> ?)
-		ORDER BY e.at DESC, e.member DESC, e.seq DESC LIMIT ?`, room, string(EntrySharedPost), profile.TextType, int64(feature.ApprovalMissing), int64(last))
+	ids, err := tx.Texts("SELECT coalesce(p.id, e.ref)"+sharable+"ORDER BY e.at DESC, e.member DESC, e.seq DESC LIMIT ?5",
+		room, string(EntrySharedPost), profile.TextType, int64(feature.ApprovalMissing), int64(last))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -194,7 +215,7 @@ func (tx Tx) withdrawFromShares(from string, body withdrawBody) error {
 	}
 	body.As = asSharer
 	for i := 0; err == nil && from != tx.Self && i < len(peers); i++ {
-		_, err = tx.startTask(queue.Task{Room: body.Room, Peer: peers[i], Kind: withdrawType, Body: string(queue.Encode(body)), ExpiresAt: tx.Now + queue.LongLifetime})
+		_, err = tx.startWithdrawal(peers[i], body)
 	}
 	return err
 }

@@ -81,6 +81,42 @@ func (r Posts) SharedPost(ctx context.Context, postID string) (p SharedPost, fou
 	return p, found, err
 }
 
+// SharedRef locates a shared post.
+type SharedRef struct {
+	PostID, RoomID string
+	ReceivedAt     int64
+}
+
+// SharedPosts returns the shared posts of all rooms, the last to arrive first.
+func (r Posts) SharedPosts(ctx context.Context) (list []SharedRef, err error) {
+	var s SharedRef
+	err = r.view(ctx, func(tx Tx) error {
+		list = nil
+		return tx.Rows("SELECT post_id, room, received_at FROM room_shared WHERE length(sealed) > 0 ORDER BY entry DESC /* scans: the user searches */", nil,
+			func() error { list = append(list, s); return nil }, &s.PostID, &s.RoomID, &s.ReceivedAt)
+	})
+	return list, err
+}
+
+// DeleteShared deletes shared posts from this machine, and returns how many there were.
+func (r Posts) DeleteShared(ctx context.Context, postIDs []string) (deleted int, err error) {
+	err = r.update(ctx, func(tx Tx) error {
+		deleted = 0
+		for _, id := range postIDs {
+			n, err := tx.Erase("DELETE FROM room_entry WHERE seq = (SELECT entry FROM room_shared WHERE post_id = ? AND length(sealed) > 0)", id)
+			if err != nil {
+				return err
+			}
+			deleted += int(n)
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	return deleted, r.Endpoint.Store().Scrub(context.WithoutCancel(ctx))
+}
+
 func (tx Tx) sharedPost(postID string) (p SharedPost, found bool, err error) {
 	var sealed []byte
 	found, err = tx.Row("SELECT room, sharer, author, key, reply_to, written_at, sealed FROM room_shared WHERE post_id = ? AND length(sealed) > 0", []any{postID},

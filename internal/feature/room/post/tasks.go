@@ -21,8 +21,16 @@ func (tx Tx) taskHandler() queue.Handler {
 	return queue.Handler{Kinds: taskKinds, IsOver: tx.isOver, Send: tx.sendTask}
 }
 
-// RunTasks advances the withdrawals and shares that are due.
-func (tx Tx) RunTasks() error { return tx.queue().Run(tx.taskHandler()) }
+// RunTasks marks the files that will not arrive, and advances the withdrawals and shares that are due.
+func (tx Tx) RunTasks() error {
+	if err := tx.examineFiles(); err != nil {
+		return err
+	}
+	if err := tx.repeatWithdrawals(); err != nil {
+		return err
+	}
+	return tx.queue().Run(tx.taskHandler())
+}
 
 // startTask stores a task, and reports whether its message could be queued. posts are the IDs of the
 // posts in a part of a share.
@@ -108,12 +116,17 @@ func (tx Tx) noteUnconfirmed(t queue.Task) error {
 // noteFailure adds an entry about the member of a task, unless the timeline already has it.
 func (tx Tx) noteFailure(t queue.Task, e Entry) error {
 	e.Member, e.At = t.Peer, tx.Now
-	told, err := tx.Exists("SELECT 1 FROM room_entry INDEXED BY room_entry_change WHERE kind <> 'post' AND room = ? AND member = ? AND kind = ? AND ref = ?",
-		t.Room, t.Peer, string(e.Kind), e.Ref)
-	if err != nil || told {
+	return tx.addOnce(t.Room, e)
+}
+
+// addOnce adds an entry unless the timeline has one with its member, kind and Ref.
+func (tx Tx) addOnce(room string, e Entry) error {
+	known, err := tx.Exists("SELECT 1 FROM room_entry INDEXED BY room_entry_change WHERE kind <> 'post' AND room = ? AND member = ? AND kind = ? AND ref = ?",
+		room, e.Member, string(e.Kind), e.Ref)
+	if err != nil || known {
 		return err
 	}
-	return tx.addEntry(t.Room, e)
+	return tx.addEntry(room, e)
 }
 
 // UnrelayedTasks returns the ACE IDs of the members of a room for whom a withdrawal or a share is

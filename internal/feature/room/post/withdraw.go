@@ -54,71 +54,10 @@ type Caller struct {
 // Withdrawal is the result of [Posts.Withdraw]. The lists have ACE IDs.
 type Withdrawal struct {
 	RoomID, PostID, Author string
-	Repeated               bool     // the post was withdrawn before, and nothing has changed
+	Repeated               bool     // the post was withdrawn before
 	Told                   []string // a withdrawal is queued for them
 	Legacy                 []string // their release cannot withdraw posts, so they keep it
 	Unreachable            []string // they may have the post, and are blocked or no contact
-}
-
-// Trace is what is stored of a post, whether or not it still has a message.
-type Trace struct {
-	RoomID, PostID, Author string
-	WithdrawnBy            string // "" unless it was withdrawn
-	SharedBy               string // "" unless only a share has brought it
-
-	ref    postRef
-	record store.Post // the zero value unless the post has a message
-}
-
-func (p postRef) idIn(room string) string { return Post{Room: room, ID: p.Post}.IDFor(p.Author) }
-
-// Trace returns the post whose ID, or one of whose message IDs, starts with prefix. The prefix must
-// consist of hex digits and hyphens. Code: invalid_argument, with [ErrNoPost] or [ErrAmbiguous].
-func (r Posts) Trace(ctx context.Context, prefix string) (t Trace, err error) {
-	err = r.view(ctx, func(tx Tx) error {
-		t, err = tx.findTrace(prefix)
-		return err
-	})
-	return t, err
-}
-
-func (tx Tx) findTrace(prefix string) (Trace, error) {
-	ids, err := tx.Texts(`SELECT id FROM post WHERE id >= ?1 AND id < ?2
-		UNION SELECT id FROM post WHERE message_id >= ?1 AND message_id < ?2
-		UNION SELECT p.id FROM room_copy AS c CROSS JOIN post AS p ON p.room = c.room AND p.key = c.post AND p.own WHERE c.message_id >= ?1 AND c.message_id < ?2
-		UNION SELECT post_id FROM room_shared WHERE post_id >= ?1 AND post_id < ?2
-		UNION SELECT post_id FROM room_withdrawal WHERE post_id >= ?1 AND post_id < ?2 AND +applied
-		UNION SELECT post_id FROM room_withdrawn_message CROSS JOIN room_withdrawal ON seq = withdrawal WHERE message_id >= ?1 AND message_id < ?2 LIMIT 2`,
-		prefix, prefix+"~")
-	switch {
-	case err != nil:
-		return Trace{}, err
-	case len(ids) == 0:
-		return Trace{}, fault.Wrapf(fault.InvalidArgument, ErrNoPost, "%.80q", prefix)
-	case len(ids) > 1:
-		return Trace{}, fault.Wrapf(fault.InvalidArgument, ErrAmbiguous, "%.80q", prefix)
-	}
-	return tx.trace(ids[0])
-}
-
-// trace has only the post's ID if nothing is stored of it.
-func (tx Tx) trace(postID string) (Trace, error) {
-	t := Trace{PostID: postID}
-	p, found, err := tx.Store.Post(postID)
-	if err != nil || found {
-		t.RoomID, t.Author, t.ref, t.record = p.Room, p.Author, postRef{p.Author, p.Key}, p
-		return t, err
-	}
-	var withdrawn bool
-	found, err = tx.Row("SELECT room, author, key, sharer, length(sealed) = 0 FROM room_shared WHERE post_id = ?", []any{postID},
-		&t.RoomID, &t.Author, &t.ref.Post, &t.SharedBy, &withdrawn)
-	if t.ref.Author = t.Author; withdrawn {
-		t.WithdrawnBy = t.SharedBy
-	}
-	if err == nil && !found {
-		_, err = tx.Row("SELECT room, author, sender FROM room_withdrawal WHERE post_id = ? AND +applied", []any{postID}, &t.RoomID, &t.Author, &t.WithdrawnBy)
-	}
-	return t, err
 }
 
 // CheckWithdraw returns the error with which [Posts.Withdraw] would refuse.
@@ -166,25 +105,42 @@ func (tx Tx) hasWritten(by Caller, p store.Post) (bool, error) {
 // Withdraw deletes a post here, stops its copies and asks the members to delete it. prefix is as
 // for [Posts.Trace]. The owner of this identity is told if an agent has called.
 //
+// For a post that is withdrawn already, its author or the owner asks the members again. Another
+// caller changes nothing.
+//
 // Codes: those of Trace; not_permitted, with [ErrNotAuthor] or [ErrNotAgents].
 func (r Posts) Withdraw(ctx context.Context, prefix string, by Caller) (w Withdrawal, err error) {
-	if t, err := r.Trace(ctx, prefix); err == nil && t.WithdrawnBy == "" {
+	if t, err := r.Trace(ctx, prefix); err == nil {
 		r.recheckLegacy(ctx, t.RoomID)
 	}
 	err = r.change(ctx, func(tx Tx) error {
 		t, err := tx.findTrace(prefix)
-		if w = (Withdrawal{RoomID: t.RoomID, PostID: t.PostID, Author: t.Author, Repeated: t.WithdrawnBy != ""}); err != nil || w.Repeated {
-			return err
-		}
-		role, err := tx.roleFor(t, by)
 		if err != nil {
 			return err
 		}
-		body := withdrawBody{t.RoomID, t.ref, role}
-		if err := tx.announceWithdrawal(t, body, &w); err != nil {
+		w = Withdrawal{RoomID: t.RoomID, PostID: t.PostID, Author: t.Author, Repeated: t.WithdrawnBy != ""}
+		role, err := tx.roleFor(t, by)
+		if w.Repeated && (errors.Is(err, fault.NotPermitted) || t.ref.Post == "") {
+			return nil
+		} else if err != nil {
 			return err
 		}
-		if err := tx.withdraw(tx.Self, body); err != nil || !by.Sender.IsAutomatic() {
+		body := withdrawBody{t.RoomID, t.ref, role}
+		room, err := tx.Room(t.RoomID)
+		if err != nil {
+			return err
+		}
+		holders, err := tx.holders(room, t)
+		if err != nil {
+			return err
+		}
+		if err := tx.announceWithdrawal(room, holders, body, &w); err != nil {
+			return err
+		}
+		if err := tx.withdraw(tx.Self, body); err != nil {
+			return err
+		}
+		if err := tx.Run("UPDATE room_deleted_post SET left_here = ? WHERE id = ?", len(holders) > 0, t.PostID); err != nil || !by.Sender.IsAutomatic() {
 			return err
 		}
 		return notify.Owner(tx.Store, "An agent has withdrawn one of its posts.", tx.Now)
@@ -197,18 +153,16 @@ func (r Posts) Withdraw(ctx context.Context, prefix string, by Caller) (w Withdr
 
 // announceWithdrawal queues a withdrawal for everybody who may have the post. That includes the
 // members who joined later, because anybody may have shared it with them.
-func (tx Tx) announceWithdrawal(t Trace, body withdrawBody, w *Withdrawal) error {
-	room, err := tx.Room(t.RoomID)
-	holders, err2 := tx.holders(room, t)
-	if err := cmp.Or(err, err2); err != nil || len(holders) == 0 {
-		return err
+func (tx Tx) announceWithdrawal(room roomstate.Room, holders []string, body withdrawBody, w *Withdrawal) error {
+	if len(holders) == 0 {
+		return nil
 	}
 	for _, m := range room.Members {
 		holds := slices.Contains(holders, m.ACEID)
 		if m.ACEID == tx.Self || m.Gone && !holds {
 			continue
 		}
-		queued, err := tx.startTask(queue.Task{Room: room.ID, Peer: m.ACEID, Kind: withdrawType, Body: string(queue.Encode(body)), ExpiresAt: tx.Now + queue.LongLifetime})
+		queued, err := tx.startWithdrawal(m.ACEID, body)
 		legacy, err2 := tx.isLegacy(room.ID, m.ACEID)
 		switch err := cmp.Or(err, err2); {
 		case err != nil:
@@ -224,21 +178,54 @@ func (tx Tx) announceWithdrawal(t Trace, body withdrawBody, w *Withdrawal) error
 	return nil
 }
 
+// startWithdrawal queues a withdrawal for a peer in place of an equal one, and reports whether its
+// message could be queued.
+func (tx Tx) startWithdrawal(peer string, body withdrawBody) (queued bool, err error) {
+	t := queue.Task{Room: body.Room, Peer: peer, Kind: withdrawType, Body: string(queue.Encode(body)), ExpiresAt: tx.Now + queue.LongLifetime}
+	earlier, found, err := tx.queue().Find(t)
+	if found {
+		err = tx.queue().End(earlier)
+	}
+	if err != nil {
+		return false, err
+	}
+	return tx.startTask(t)
+}
+
 // holders returns the identities that may have a post, as far as this identity knows.
 func (tx Tx) holders(room roomstate.Room, t Trace) (peers []string, err error) {
+	if t.neverLeft {
+		return nil, nil
+	}
 	if !t.record.Own {
-		for _, m := range room.Present() {
-			if t.record.ID == "" || m.JoinedAt <= t.record.WrittenAt || m.ACEID == t.Author {
+		for _, m := range room.Members {
+			if had, err := tx.mayHave(room.ID, m, t); err != nil {
+				return nil, err
+			} else if had || m.ACEID == t.Author || m.ACEID == tx.Self {
 				peers = append(peers, m.ACEID)
 			}
 		}
-		return append(peers, tx.Self), nil
+		return peers, nil
 	}
 	// A restored store does not know which attempts were made after its backup.
 	return tx.Texts(`SELECT c.peer FROM room_copy AS c CROSS JOIN outbox AS o USING (message_id) WHERE c.room = ?1 AND c.post = ?2
 		AND (o.attempts > 0 OR o.claimed_until <> 0 OR o.restored OR o.state = 'delivered' OR o.type = 'ace-toolkit:file:1' AND ?4)
 		UNION SELECT peer FROM room_share_post WHERE post_id = ?3`,
 		room.ID, t.ref.Post, t.PostID, feature.Approval(t.record.Approval) != feature.ApprovalMissing)
+}
+
+// mayHave estimates whether a member was sent a post. A former member was if it belonged to the room
+// after the post was written, or after its author's roster was made. That roster's number is its time.
+func (tx Tx) mayHave(room string, m roomstate.Member, t Trace) (bool, error) {
+	if !m.Gone {
+		return m.JoinedAt <= t.writtenAt, nil
+	}
+	since := t.writtenAt
+	if t.roster > 0 {
+		since = min(since, t.roster/1000+1)
+	}
+	return tx.Exists("SELECT 1 FROM room_entry INDEXED BY room_entry_change WHERE kind <> 'post' AND room = ? AND member = ? AND at >= ? AND +kind IN (?, ?, ?)",
+		room, m.ACEID, since*1000, string(EntryLeft), string(EntryRemoved), string(EntryGone))
 }
 
 func (tx Tx) onWithdraw(from string, body withdrawBody) error {
@@ -276,7 +263,7 @@ func (tx Tx) withdraw(from string, body withdrawBody) error {
 	if err != nil {
 		return err
 	}
-	err = tx.Run("INSERT OR IGNORE INTO room_withdrawal VALUES (NULL, ?, ?, ?, ?, ?, 0, ?, ?)", postID, from, body.As, body.Room, body.Author, tx.Now, requestID)
+	err = tx.Run("INSERT OR IGNORE INTO room_withdrawal VALUES (NULL, ?, ?, ?, ?, ?, 0, ?, ?, ?)", postID, from, body.As, body.Room, body.Author, tx.Now, requestID, body.Post)
 	if err != nil {
 		return err
 	}
@@ -290,6 +277,11 @@ func (tx Tx) withdraw(from string, body withdrawBody) error {
 	}
 	if erased || from == tx.Self {
 		if err := tx.noteApplied(postID, from, body.As, messageIDs...); err != nil {
+			return err
+		}
+	}
+	if body.As != asSharer {
+		if err := tx.Run("UPDATE room_file SET examined = 0 WHERE post_id = ?", postID); err != nil {
 			return err
 		}
 	}
@@ -345,6 +337,10 @@ func (tx Tx) erasePost(from string, body withdrawBody) (messageIDs []string, era
 	if err != nil {
 		return nil, false, err
 	}
+	notices, err := tx.Texts("SELECT message_id FROM agent_notice WHERE post = ?", postID) // an agent may reply to one
+	if err != nil {
+		return nil, false, err
+	}
 	if body.Author == tx.Self {
 		messageIDs, err = tx.Texts("SELECT message_id FROM room_copy WHERE room = ? AND post = ?", body.Room, body.Post)
 	} else { // also one that is outside the room, because its author is not on the roster yet
@@ -353,7 +349,7 @@ func (tx Tx) erasePost(from string, body withdrawBody) (messageIDs []string, era
 	if err == nil && len(messageIDs) > 0 {
 		err = tx.eraseMessage(from, body, messageIDs[0])
 	}
-	messageIDs = append(messageIDs, withheld...)
+	messageIDs = slices.Concat(messageIDs, withheld, notices)
 	return messageIDs, shared > 0 || len(messageIDs) > 0, err
 }
 
@@ -394,6 +390,18 @@ func (tx Tx) eraseWithheld(body withdrawBody) (ids []string, err error) {
 	return ids, err
 }
 
+// storedWithdrawal is a withdrawal by the author or the owner. applied says that it has met its post.
+type storedWithdrawal struct {
+	sender, role string
+	applied      bool
+}
+
+func (tx Tx) withdrawalOf(postID string) (w storedWithdrawal, found bool, err error) {
+	found, err = tx.Row("SELECT sender, role, applied FROM room_withdrawal WHERE post_id = ? AND +role <> ? ORDER BY +applied DESC", []any{postID, asSharer},
+		&w.sender, &w.role, &w.applied)
+	return w, found, err
+}
+
 // Discards reports whether a post arrives after its withdrawal. It then adds the post's mark.
 func (tx Tx) Discards(m feature.Message) (bool, error) {
 	p, ok := ParsePost(m.Type, m.ThreadID)
@@ -401,20 +409,18 @@ func (tx Tx) Discards(m feature.Message) (bool, error) {
 		return false, nil
 	}
 	postID := p.IDFor(m.Peer)
-	var sender, role string
-	var applied bool
-	withdrawn, err := tx.Row("SELECT sender, role, applied FROM room_withdrawal WHERE post_id = ? AND +role <> ? ORDER BY +applied DESC", []any{postID, asSharer}, &sender, &role, &applied)
+	w, withdrawn, err := tx.withdrawalOf(postID)
 	if err != nil || !withdrawn {
 		return false, err
 	}
 	member, err := tx.BothBelong(p.Room, m.Peer)
-	if err != nil || !member || applied {
+	if err != nil || !member || w.applied {
 		return true, err
 	}
-	if err := tx.noteApplied(postID, sender, role, m.ID); err != nil {
+	if err := tx.noteApplied(postID, w.sender, w.role, m.ID); err != nil {
 		return true, err
 	}
 	p.WrittenAt = p.ShownAt(m.SentAt, tx.Now)
-	_, err = tx.placeWithoutMessage(p, Entry{Kind: EntryWithdrawn, Member: m.Peer, Ref: postID, Detail: sender})
+	_, err = tx.placeWithoutMessage(p, Entry{Kind: EntryWithdrawn, Member: m.Peer, Ref: postID, Detail: w.sender})
 	return true, err
 }
