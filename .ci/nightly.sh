@@ -14,8 +14,12 @@ nightly_sim() { make sim SEEDS=10000 SEED=$(($(date +%s) / 86400 * 10000)); }
 nightly_calendars() { record_failures go test -vet=off -timeout 0 ./internal/testing/calendar -run TestCalendars -seeds 40; }
 
 mixed_rooms() {
-  build_release d338760 ACE_TEST_ROOM_RELEASE
-  record_failures go test -vet=off -run TestARoomWithTheRelease ./internal/cli/roomcmd
+  local release
+  for release in d338760 b1182884; do # the last with only the first room profile, and the first with both
+    unset ACE_TEST_ROOM_RELEASE
+    build_release "$release" ACE_TEST_ROOM_RELEASE
+    record_failures go test -vet=off -count=1 -run TestARoomWithTheRelease ./internal/cli/roomcmd || return
+  done
 }
 
 nightly_fuzz() { FUZZ_SECONDS=60 fuzz_all; }

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// mixed is a team in which one person runs the release that has only the first room profile.
+// mixed is a team in which one person runs an earlier release.
 type mixed struct {
 	team
 	release, old string // the program, and who runs it
@@ -60,11 +60,11 @@ func (s mixed) converse(topic, owner string, names ...string) {
 	}
 }
 
-// TestARoomWithTheRelease needs the program of d338760 in ACE_TEST_ROOM_RELEASE.
+// TestARoomWithTheRelease needs the program of a release in ACE_TEST_ROOM_RELEASE.
 func TestARoomWithTheRelease(t *testing.T) {
 	release := os.Getenv("ACE_TEST_ROOM_RELEASE")
 	if release == "" {
-		t.Skip("set ACE_TEST_ROOM_RELEASE to the program of d338760, or run .ci/run mixed in a checkout with its history")
+		t.Skip("set ACE_TEST_ROOM_RELEASE to the program of d338760 or b1182884, or run .ci/run mixed in a checkout with its history")
 	}
 	for role, old := range map[string]string{"owner": "ann", "member": "bob"} {
 		t.Run(role, func(t *testing.T) {
