@@ -5,6 +5,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/delivery"
+	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/proto/access"
 )
@@ -70,7 +71,14 @@ func (x *exam) reportPermit(tx *store.Tx, p delivery.KeptPermit, name string) er
 		f = x.add(Warning, code, "%s was signed with a replaced key, so %s", subject, effect)
 	}
 	f.about(p.Peer)
-	if d.MayRequest() {
+	away, err := x.seemsAway(tx, p.Peer)
+	switch {
+	case err != nil:
+		return err
+	case d.Feature.Waits: // no request reaches such a peer, and the feature says what does
+	case away && d.MayRequest():
+		f.run("maintain") // it renews the permits too, and does not fail for an absent peer
+	case d.MayRequest():
 		f.run("permit renew %s", p.Peer)
 	}
 	switch {
@@ -80,4 +88,15 @@ func (x *exam) reportPermit(tx *store.Tx, p delivery.KeptPermit, name string) er
 		f.advise(d.Advice(p.Peer, x.Identity.ACEID()), "")
 	}
 	return nil
+}
+
+// seemsAway reports whether the last known descriptor of a peer has expired. A request to renew the
+// permits fails until the peer has published another.
+func (x *exam) seemsAway(tx *store.Tx, peer string) (bool, error) {
+	raw, err := tx.Descriptor(peer)
+	if err != nil || raw == nil {
+		return false, err
+	}
+	agent, err := descriptor.DecodeStored(raw)
+	return err == nil && agent.ExpiresAt <= x.now, nil
 }

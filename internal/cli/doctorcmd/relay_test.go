@@ -75,7 +75,11 @@ func TestDoctorOfPermits(t *testing.T) {
 			i.repair = func(s *clitest.Stage) {
 				s.Must("--as", "bob", "publish")
 				f := examine(s, "--offline").has(i.code, i.severity)
-				if want := "permit renew " + bob; f.Fix == nil || (*f.Fix)[len("ace --as default "):] != want {
+				want := "permit renew " + bob
+				if s.Ahead.Load() > 0 { // bob's last known descriptor has expired, so he may be absent
+					want = "maintain"
+				}
+				if f.Fix == nil || (*f.Fix)[len("ace --as default "):] != want {
 					s.T.Errorf("%+v, want %s", f, want)
 				}
 				follow(s, *f.Fix)
