@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
 
 // Members become contacts of each other without opening a card. Each issues a permit unless
@@ -104,18 +105,6 @@ func (tx txn) admit(peer string) (bool, error) {
 	return true, tx.markAdmitted(peer)
 }
 
-// welcome prepares the contact with a member who is new to this identity. Rejections from an earlier
-// membership no longer count.
-func (tx txn) welcome(room *Room, m Member) error {
-	if room.State != Joined {
-		return nil
-	}
-	if err := tx.Run("UPDATE room_member SET introduce_at = ?1, rejected_at = ?1, disputes = 0 WHERE room = ?2 AND peer = ?3", tx.Now, room.ID, m.ACEID); err != nil {
-		return err
-	}
-	return tx.posts().AdoptPosts(room.ID, m.ACEID)
-}
-
 // introduce offers a permit to each member that is due one. This identity's own row is due
 // once, so that the owner gets a report even if there is nobody to introduce. It returns the
 // members that an earlier offer has not reached.
@@ -147,7 +136,7 @@ func (tx txn) introduceIn(room Room) (overdue []Member, err error) {
 	if err != nil {
 		return nil, err
 	}
-	body := report{Room: room.ID, Number: room.version.Number}
+	body := report{Room: room.ID, Number: room.number}
 	for _, peer := range due[:min(len(due), MaxMembers)] {
 		next := int64(0)
 		if m, _ := room.Member(peer); room.State == Joined && !m.Gone && peer != tx.self {
@@ -258,13 +247,11 @@ func (tx txn) onReport(from string, body report) error {
 	case err != nil:
 		return err
 	case body.Name != "" && !room.Has(from):
-		return tx.onAccepted(&room, from, body.Name)
+		return tx.onAccepted(room, from, body.Name)
 	case room.State != Joined || !known:
 		return nil
-	case !room.Has(from):
-		return tx.tellOnce(room, from)
 	}
-	if err := tx.compare(room, from, body.Number); err != nil {
+	if err := tx.compare(room, from, body.Number); err != nil || !room.Has(from) {
 		return err
 	}
 	for _, p := range body.Permits {
@@ -287,10 +274,7 @@ func (tx txn) forwardPermit(room Room, subject string, p permit) error {
 	if _, err := tx.queue().Send(subject, permitType, forwarded{room.ID, p}); err != nil || room.Owner == tx.self {
 		return err
 	}
-	if state, err := tx.peerState(room.ID, subject); err != nil || state.version == room.version {
-		return err
-	}
-	return tx.tellOnce(room, subject)
+	return tx.apply(room.ID, roster.Compare{With: subject, IfOther: true})
 }
 
 // onPermit stores a forwarded permit. The roster that lists its issuer may still be on its way.

@@ -75,6 +75,7 @@ func (tx txn) deleteRoom(id string) error {
 	for _, query := range []string{
 		"DELETE FROM room_departure WHERE room = ? /* scans: a rare command */",
 		"DELETE FROM room_permit WHERE room = ?",
+		"DELETE FROM room_statement WHERE room = ? AND slot = '" + slotSuccessor + "'",
 		"DELETE FROM room_member WHERE room = ?",
 		"DELETE FROM alias WHERE room = ?",
 		"DELETE FROM room WHERE id = ?",
@@ -100,11 +101,10 @@ func (tx txn) eraseStatements(room string) error {
 		return err
 	}
 	sending := slices.ContainsFunc(tasks, func(t queue.Task) bool { return t.Room == room })
-	list, err := tx.statements(room)
-	for _, s := range list {
-		kept := s.slot == slotSuccession || s.key == tx.self || s.isPendingLeave() || sending && s.Signer == tx.self
-		if err == nil && !kept {
-			_, err = tx.Erase("DELETE FROM room_statement WHERE room = ? AND slot = ? AND key = ?", room, s.slot, s.key)
+	s, err := tx.load(room)
+	for _, h := range s.Statements {
+		if kept := s.OutlastsDeletion(&h) || sending && h.Signer == tx.self; err == nil && !kept {
+			_, err = tx.Erase("DELETE FROM room_statement WHERE room = ? AND slot = ? AND key = ?", room, string(h.Slot), keyOf(&h))
 		}
 	}
 	return err

@@ -5,93 +5,76 @@ import (
 	"context"
 
 	"github.com/ace-toolkit/ace/core/fault"
-)
-
-// The ways in which a member disputes this identity's state. The member's next sync with a digest
-// decides anew.
-const (
-	// unprovenChange ends with the next roster, which may bring the same change.
-	unprovenChange int64 = 1
-	// otherOwner means that there are two transfers for one term. Only a person can repair that.
-	otherOwner int64 = 2
-	// rejectedPost means that the member does not take both sides for members. It also ends with the
-	// next roster.
-	rejectedPost int64 = 3
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
 
 // Doubt says why the members of a room may be out of date. The zero value is no doubt.
-type Doubt struct {
-	// Restored says that no other member has confirmed the room since a backup was restored.
-	Restored bool
-	// Inherited says that this identity is a new owner that lacks its predecessor's last roster.
-	Inherited bool
-	// Members have stated a newer state or another owner, and have not proved it.
-	Members []string
-	// Rejecters have rejected a post, and have not confirmed that they share the room with this identity.
-	Rejecters []string
-}
+type Doubt = roster.Doubt
 
 // Doubt returns the reasons to doubt the members of a room.
 func (r Rooms) Doubt(ctx context.Context, room Room) (d Doubt, err error) {
-	if room.State != Joined {
-		return d, nil
-	}
 	err = r.view(ctx, func(tx txn) error {
-		restored, err := tx.Store.IsRestored()
-		if err != nil {
-			return err
-		}
-		d.Restored = (restored || room.unconfirmed) && len(room.Present()) > 1
-		d.Inherited = room.Owner == tx.self && room.rosterTerm < room.version.Term && len(room.Present()) > 1
-		if d.Rejecters, err = tx.rejecters(room.ID); err != nil {
-			return err
-		}
-		d.Members, err = tx.Texts("SELECT peer FROM room_member WHERE room = ? AND NOT gone AND (disputes IN (?, ?) OR (peer_term, peer_number) > (?, ?))",
-			room.ID, unprovenChange, otherOwner, room.version.Term, room.version.Number)
-		return err
+		s, err := tx.loadMembers(room.ID)
+		restored, err2 := tx.Store.IsRestored() // noteRestore has not run yet
+		s.Unconfirmed = s.Unconfirmed || restored
+		d = s.Doubt()
+		return cmp.Or(err, err2)
 	})
 	return d, err
 }
 
-func (tx txn) rejecters(room string) ([]string, error) {
-	return tx.Texts("SELECT peer FROM room_member WHERE room = ? AND NOT gone AND disputes = ?", room, rejectedPost)
+// SetSuccessor records that the user has invited the members of a room to a new one.
+func (r Rooms) SetSuccessor(ctx context.Context, roomID, successorID string) error {
+	return r.update(ctx, func(tx txn) error {
+		return tx.Run("INSERT OR IGNORE INTO room_statement VALUES (?, ?, ?, 0, '', x'')", roomID, slotSuccessor, successorID)
+	})
 }
 
-// askRejecters compares the state with each member that has rejected a post. The member may have
-// left, or it may not know this identity as a member.
-func (tx txn) askRejecters() error {
-	list, err := tx.memberships(`SELECT DISTINCT c.room, c.peer FROM outbox o CROSS JOIN room_copy c ON c.message_id = o.message_id
+// Successor returns the name of the room to which the user has moved the members of a room. It returns
+// "" if there is none, or if the user no longer belongs to it.
+func (r Rooms) Successor(ctx context.Context, roomID string) (name string, err error) {
+	err = r.view(ctx, func(tx txn) (err error) {
+		name, err = tx.successor(roomID)
+		return err
+	})
+	return name, err
+}
+
+func (tx txn) successor(roomID string) (name string, err error) {
+	_, err = tx.Row("SELECT r.name FROM room_statement s CROSS JOIN room r ON r.id = s.key WHERE s.room = ? AND s.slot = ? AND r.state = 'member'",
+		[]any{roomID, slotSuccessor}, &name)
+	return name, err
+}
+
+// noteRejections applies the rejections of posts that have arrived since the last call.
+func (tx txn) noteRejections() error {
+	var list [][2]string
+	var room, peer string
+	err := tx.Rows(`SELECT DISTINCT c.room, c.peer FROM outbox o CROSS JOIN room_copy c ON c.message_id = o.message_id
 		CROSS JOIN room_member m ON m.room = c.room AND m.peer = c.peer CROSS JOIN room r ON r.id = c.room
-		WHERE o.state = 'rejected' AND o.remote_code = ? AND +o.settled_at > m.rejected_at AND NOT m.gone AND r.state = 'member'`, string(fault.NotPermitted))
+		WHERE o.state = 'rejected' AND o.remote_code = ? AND +o.settled_at > m.rejected_at AND NOT m.gone AND r.state = 'member'`,
+		[]any{string(fault.NotPermitted)}, func() error { list = append(list, [2]string{room, peer}); return nil }, &room, &peer)
 	for i := 0; err == nil && i < len(list); i++ {
-		err = tx.askRejecter(list[i])
+		err = tx.noteRejection(list[i][0], list[i][1])
 	}
 	return err
 }
 
-func (tx txn) askRejecter(m membership) error {
-	room, _, err := tx.room(m.room)
-	canSync, err2 := tx.canSync(m.room, m.peer) // a legacy member could not end the dispute
-	if err = cmp.Or(err, err2); err == nil {
-		err = tx.Run(`UPDATE room_member SET rejected_at = ?, peer_term = 0, peer_number = 0, disputes = iif(? AND disputes = 0, ?, disputes)
-			WHERE room = ? AND peer = ?`, tx.Now, canSync, rejectedPost, m.room, m.peer)
+func (tx txn) noteRejection(room, peer string) error {
+	canSync, err := tx.canSync(room, peer)
+	if err == nil {
+		err = tx.Run("UPDATE room_member SET rejected_at = ? WHERE room = ? AND peer = ?", tx.Now, room, peer)
 	}
 	if err != nil {
 		return err
 	}
-	return tx.tell(room, m.peer) // a sync that is on its way may not ask for an answer
+	return tx.apply(room, roster.Rejected{By: peer, Legacy: !canSync})
 }
 
-// askRejectersAgain repeats the unanswered questions. It accompanies each post, because a member
-// that has caught up in the meantime has no other reason to say so.
-func (tx txn) askRejectersAgain(roomID string) error {
-	peers, err := tx.rejecters(roomID)
-	if err != nil || len(peers) == 0 {
+// notePost applies a post of this identity, which matters only while a member has a dispute.
+func (tx txn) notePost(room string) error {
+	if disputed, err := tx.Exists("SELECT 1 FROM room_member WHERE room = ? AND NOT gone AND disputes % ? > 0", room, int64(askBit)); err != nil || !disputed {
 		return err
 	}
-	room, _, err := tx.room(roomID)
-	for i := 0; err == nil && i < len(peers); i++ {
-		err = tx.tellOnce(room, peers[i])
-	}
-	return err
+	return tx.apply(room, roster.Posted{})
 }

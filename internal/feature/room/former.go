@@ -88,15 +88,12 @@ func (tx txn) forget(peer string) error {
 // recordDeparture remembers which contacts rest on a room until they end, and which files
 // were posted in time. Call it before the member is marked as gone. If the member is this
 // identity, it concerns all the others.
-func (tx txn) recordDeparture(room Room, member string) error {
-	if room.State != Joined {
-		return nil
-	}
+func (tx txn) recordDeparture(room, member string) error {
 	if err := tx.Run(`INSERT OR IGNORE INTO room_departure SELECT peer, room FROM room_member CROSS JOIN room_contact USING (peer)
-			WHERE room = ?1 AND NOT gone AND NOT chosen AND ?2 IN (peer, ?3)`, room.ID, member, tx.self); err != nil {
+			WHERE room = ?1 AND NOT gone AND NOT chosen AND ?2 IN (peer, ?3)`, room, member, tx.self); err != nil {
 		return err
 	}
-	return tx.posts().NoteArrivingFiles(room.ID, member)
+	return tx.posts().NoteArrivingFiles(room, member)
 }
 
 // isFormerMember reports whether only rooms have admitted a peer, and it shares none now.

@@ -9,8 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/feature"
-	"github.com/ace-toolkit/ace/internal/feature/room/post"
 	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -82,7 +82,7 @@ func (tx txn) onInvite(from string, body invite) error {
 	if room, _, err := tx.room(body.Room); err != nil {
 		return err
 	} else if room.State == Joined && room.Owner == from {
-		return tx.tellOnce(room, from)
+		return tx.apply(room.ID, roster.Compare{With: from})
 	}
 	var open int64
 	if _, err := tx.Row("SELECT count(*) FROM room_invitation WHERE peer = ? AND NOT outgoing AND room <> ?", []any{from, body.Room}, &open); err != nil {
@@ -108,7 +108,7 @@ func (r Rooms) Accept(ctx context.Context, i Invitation, name, ownName string) e
 		if err != nil {
 			return err
 		}
-		return tx.accept(i, name, nameFrom(ownName, "member"))
+		return tx.accept(i, name, roster.NameFrom(ownName, "member"))
 	})
 }
 
@@ -148,7 +148,7 @@ func (tx txn) queueAcceptance(i Invitation) error {
 	if err != nil {
 		return err
 	}
-	queued, err := tx.queue().Start(t, tx.taskHandler(map[string]Room{i.Room: {ID: i.Room}}))
+	queued, err := tx.queue().Start(t, tx.newTaskRun().handler())
 	state, err2 := tx.admission(i.Peer)
 	if err := cmp.Or(err, err2); err != nil || queued && state == admission.Admitted {
 		return err
@@ -159,8 +159,8 @@ func (tx txn) queueAcceptance(i Invitation) error {
 // Decline removes an invitation, and tells its sender.
 func (r Rooms) Decline(ctx context.Context, i Invitation) error {
 	return r.change(ctx, func(tx txn) error {
-		body := leave{Room: i.Room}
-		_, err := tx.Row("SELECT joined FROM room_invitation WHERE room = ? AND peer = ? AND NOT outgoing", []any{i.Room, i.Peer}, &body.Joined)
+		body := roster.LegacyLeave{Room: i.Room}
+		_, err := tx.Row("SELECT joined FROM room_invitation WHERE room = ? AND peer = ? AND NOT outgoing", []any{i.Room, i.Peer}, (*int64)(&body.Joined))
 		if err == nil {
 			_, err = tx.queue().Send(i.Peer, leaveType, body)
 		}
@@ -241,33 +241,60 @@ func (tx txn) mayEnter(room string) (bool, error) {
 		return false, err
 	}
 	for _, p := range joins {
-		if spent, err := tx.Exists("SELECT 1 FROM room_pairing WHERE pairing = ? AND room <> ''", p.ID); err != nil || !spent && isOpenJoin(p) {
+		if spent, err := tx.isSpent(p); err != nil || !spent && isOpenJoin(p) {
 			return true, err
 		}
 	}
 	return slices.ContainsFunc(invitations, func(i Invitation) bool { return i.Room == room }), nil
 }
 
-// useJoins spends the joins that a batch names, and returns the latest. It reports false if
-// there is no unspent one.
-func (tx txn) useJoins(b batch) (join feature.Pairing, ok bool, err error) {
-	if len(b.links) == 0 {
-		return join, false, nil
+// consent is [roster.Consent] with the joins and the invitation that give it.
+type consent struct {
+	roster.Consent
+	joins      []feature.Pairing
+	invitation Invitation
+}
+
+// consent finds what the user has done to enter a room by way of a sender. owner is whom that sender
+// follows, and links are the ones that its message names.
+func (tx txn) consent(s *roster.State, from, owner string, links []string) (c consent, err error) {
+	if s.Status != roster.Joined || owner == from && s.Owner != from {
+		c.invitation, c.Invited, err = tx.invitation(s.Room, from, false)
+		c.Accepted = c.invitation.Accepted
+	}
+	if err != nil || len(links) == 0 {
+		return c, err
 	}
 	list, err := tx.Contacts().Pairings()
 	for _, p := range list {
-		if err != nil || !isOpenJoin(p) || p.Peer != b.from || !slices.Contains(b.links, p.ID) {
+		if !isOpenJoin(p) || p.Peer != from || !slices.Contains(links, p.ID) {
 			continue
 		}
-		var unspent bool
-		if unspent, err = tx.usePairing(p, b.room); unspent {
-			join, ok = p, true
-		}
-		if err == nil {
-			err = tx.Contacts().FinishJoin(p.ID)
+		if spent, err := tx.isSpent(p); err != nil {
+			return c, err
+		} else if !spent {
+			c.Joined, c.joins = true, append(c.joins, p)
 		}
 	}
-	return join, ok, err
+	return c, err
+}
+
+// isSpent reports whether a roster has answered a join.
+func (tx txn) isSpent(join feature.Pairing) (bool, error) {
+	return tx.Exists("SELECT 1 FROM room_pairing WHERE pairing = ? AND room <> ''", join.ID)
+}
+
+// useJoins records that joins have led to a room.
+func (tx txn) useJoins(room string, joins []feature.Pairing) error {
+	for _, p := range joins {
+		if _, err := tx.usePairing(p, room); err != nil {
+			return err
+		}
+		if err := tx.Contacts().FinishJoin(p.ID); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // usePairing records that a pairing has put somebody into a room, unless it already has.
@@ -279,114 +306,49 @@ func (tx txn) usePairing(p feature.Pairing, room string) (first bool, err error)
 	return true, tx.markAdmitted(p.Peer)
 }
 
-// onFirstRoster handles a roster that lists this identity in a room to which it does not belong.
-// Nobody is put into a room without joining it, so a roster that was not asked for is only an
-// invitation. A newcomer trusts the identity that has admitted it. former is the zero Room unless
-// this identity was a member before. The result is the room afterwards.
-func (tx txn) onFirstRoster(b batch, first arrival, former Room) (Room, error) {
-	own, _ := findMember(first.Members, tx.self)
-	ended, departed, err := tx.statement(b.room, slotDeparture, tx.self)
-	if before, was := former.Member(tx.self); was && !departed {
-		ended = former.departure(former.Owner, before)
-		if former.State == Left {
-			ended.Kind = kindLeave
-		}
-	}
-	// The sender has missed the departure. A later owner is not bound by a removal, though.
-	switch {
-	case err != nil:
-		return former, err
-	case ended.Kind == kindLeave && ended.ends(own), ended.Kind == kindRemoval && own.Joined <= ended.Members[0].Joined && first.Term <= ended.Term:
-		return former, nil
-	}
-	join, joining, err := tx.useJoins(b)
-	if err != nil {
-		return former, err
-	}
-	invited, _, err := tx.invitation(b.room, b.from, false)
-	switch {
-	case err != nil || !joining && !invited.Accepted && !b.claimsOwner:
-		return former, err
-	case !joining && !invited.Accepted:
-		return former, tx.inviteByRoster(b.from, first.statement)
-	}
-	room := Room{ID: b.room, State: Joined}
-	if room.Name, err = tx.nameOnEntry(room.ID, cmp.Or(join.Room, invited.name, former.Name, first.Title), former.Name, join); err != nil {
-		return former, err
-	}
-	// Any former member can send this roster, so it must not release the earlier posts to anybody.
-	if err := tx.posts().MarkEarlier(room.ID); err != nil {
-		return former, err
-	}
-	if err := tx.Run("DELETE FROM room_member WHERE room = ?", room.ID); err != nil {
-		return former, err
-	}
-	if err := tx.enter(&room, first); err != nil || former.State == "" || former.Owner == room.Owner {
-		return room, err
-	}
-	// Nothing proves the change of the owner. This entry protects the earlier posts; see [post.OwnerUnproven].
-	return room, tx.posts().AddChange(room.ID, Entry{Kind: EntryOwner, Member: room.Owner, At: tx.changeTime(), Ref: post.OwnerUnproven})
-}
-
 // inviteByRoster stores a roster that lists this identity as an invitation.
-func (tx txn) inviteByRoster(from string, roster statement) error {
-	if err := tx.onInvite(from, invite{roster.Room, roster.Title, min(len(Room{Members: roster.Members}.Present()), MaxMembers)}); err != nil {
+func (tx txn) inviteByRoster(from string, s *roster.Statement) error {
+	if err := tx.onInvite(from, invite{s.Room, s.Title, min(len(s.Members.Present()), MaxMembers)}); err != nil {
 		return err
 	}
-	own, _ := findMember(roster.Members, tx.self)
-	return tx.Run("UPDATE room_invitation SET joined = ? WHERE room = ? AND peer = ? AND NOT outgoing", own.Joined, roster.Room, from)
+	own, _ := s.Members.Find(tx.self)
+	return tx.Run("UPDATE room_invitation SET joined = ? WHERE room = ? AND peer = ? AND NOT outgoing", int64(own.Joined), s.Room, from)
 }
 
-// onRosterForMember spends the joins that accompany a roster. If its sender claims a room that
-// has another owner here, a join becomes an invitation, and an accepted invitation changes the owner.
-func (tx txn) onRosterForMember(b batch, roster arrival, room *Room) error {
-	_, joining, err := tx.useJoins(b)
-	if err != nil || !b.claimsOwner || roster.Signer != b.from || room.Owner == b.from {
+// prepareEntry deletes what an entry into a room outdates, also from before, and names a room that is new.
+// Joining is the explicit local decision to admit those whom the roster lists (05#flow step 2).
+func (tx txn) prepareEntry(before, after *roster.State, c consent) error {
+	if before.Status != roster.Joined {
+		if err := tx.startMembership(after, c); err != nil {
+			return err
+		}
+		*before = roster.State{Self: tx.self, Room: after.Room}
+	}
+	before.Statements = nil
+	if err := tx.Run("DELETE FROM room_statement WHERE room = ?", after.Room); err != nil {
 		return err
 	}
-	invited, _, err := tx.invitation(room.ID, b.from, false)
-	switch {
-	case err == nil && invited.Accepted:
-		if err := tx.enter(room, roster); err != nil {
-			return err
-		}
-		return tx.tell(*room, room.Owner) // it warns of this identity until then
-	case err == nil && joining:
-		return tx.inviteByRoster(b.from, roster.statement)
-	}
-	return err
+	return tx.Run("DELETE FROM room_invitation WHERE room = ?", after.Room)
 }
 
-// enter follows the signer of a roster. Joining is the explicit local decision to admit those
-// whom the roster lists (05#flow step 2).
-func (tx txn) enter(room *Room, first arrival) error {
-	for _, query := range []string{
-		"DELETE FROM room_statement WHERE room = ?", "DELETE FROM room_invitation WHERE room = ?", "UPDATE room_member SET disputes = 0 WHERE room = ?",
-	} {
-		if err := tx.Run(query, room.ID); err != nil {
-			return err
-		}
+func (tx txn) startMembership(s *roster.State, c consent) error {
+	former, _, err := tx.room(s.Room)
+	if err != nil {
+		return err
 	}
-	room.rosterTerm = -1
-	signature, err := tx.verify(first.Signer, first.signature)
-	if err == nil {
-		err = tx.setOwner(room, first.Signer, first.Term)
+	var join feature.Pairing
+	if len(c.joins) > 0 {
+		join = c.joins[len(c.joins)-1]
+	}
+	name, err := tx.nameOnEntry(s.Room, cmp.Or(join.Room, c.invitation.name, former.Name, s.Title), former.Name, join)
+	if err == nil { // any former member can send this roster, so it must not release the earlier posts to anybody
+		err = tx.posts().MarkEarlier(s.Room)
 	}
 	if err == nil {
-		err = tx.applyRoster(room, first.statement, signature)
+		err = tx.Run("DELETE FROM room_member WHERE room = ?", s.Room)
 	}
-	if err == nil {
-		err = tx.posts().JudgeEarlyPosts(room.view())
+	if err != nil {
+		return err
 	}
-	// A member that is a contact already could get a post before the owner's roster, and reject it.
-	for _, m := range room.Present() {
-		var connected bool
-		if err == nil && m.ACEID != room.Owner {
-			connected, err = tx.isConnected(m.ACEID)
-		}
-		if err == nil && connected {
-			err = tx.tell(*room, m.ACEID)
-		}
-	}
-	return err
+	return tx.saveName(s.Room, name)
 }

@@ -7,20 +7,10 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
 
-// A legacy peer has only the first profile. It exchanges unsigned rosters and leaves, which
-// count only if they come from their author.
-
-// legacyRoster is a roster, a removal or a transfer in the first profile.
-type legacyRoster struct {
-	Room  string `json:"room"`
-	Title string `json:"title"`
-	Owner string `json:"owner"` // the sender, unless this roster hands the room over
-	version
-	Members []Member `json:"members"`
-	Links   []string `json:"links,omitempty"`
-}
+// A legacy peer has only the first profile. Package roster translates its rosters and leaves.
 
 // keep tells a legacy peer that the sender has chosen the contact. That peer ends the contact
 // with its last room unless both have.
@@ -40,160 +30,70 @@ func (tx txn) lists(peer string, m *profile.Manifest) (bool, error) {
 
 // canSync reports whether a peer is known to have the second profile.
 func (tx txn) canSync(room, peer string) (bool, error) {
-	if p, err := tx.peerState(room, peer); err != nil || p.stated != "" {
-		return err == nil, err
+	if stated, err := tx.Exists("SELECT 1 FROM room_member WHERE room = ? AND peer = ? AND stated <> ''", room, peer); err != nil || stated {
+		return stated, err
 	}
 	return tx.lists(peer, syncManifest())
 }
 
-// statements returns what a legacy roster states. Code: invalid_body.
-func (r legacyRoster) statements(from, self string) ([]arrival, error) {
-	roster := statement{Kind: kindRoster, Room: r.Room, Signer: r.Owner, version: r.version, Title: r.Title, Members: r.Members}
-	if err := roster.check(); err != nil {
-		return nil, err
-	}
-	roster.Signer = from
-	if r.Owner != from {
-		roster.Term--
-	}
-	if own, listed := findMember(r.Members, self); listed && own.Gone {
-		return []arrival{{statement: Room{ID: r.Room, version: roster.version}.departure(from, own).statement}}, nil
-	}
-	if r.Owner == from {
-		return []arrival{{statement: roster}}, nil
-	}
-	owner, _ := findMember(r.Members, r.Owner)
-	transfer := statement{Kind: kindTransfer, Room: r.Room, Signer: from, version: r.version, Members: []Member{owner}}
-	return []arrival{{statement: roster}, {statement: transfer}}, transfer.check()
-}
-
-func (tx txn) onRoster(from string, body legacyRoster) error {
-	list, err := body.statements(from, tx.self)
+func (tx txn) onRoster(from string, body roster.LegacyRoster) error {
+	before, err := tx.load(body.Room)
 	if err != nil {
 		return err
 	}
-	room, _, err := tx.room(body.Room)
-	canSync, err2 := tx.canSync(body.Room, from) // such an owner must prove its term
-	if err = cmp.Or(err, err2); err == nil && !canSync && room.State == Joined && room.Owner == from && list[0].Term > room.version.Term {
-		err = tx.setOwner(&room, from, list[0].Term) // the room has returned to its owner
+	c, err := tx.consent(&before, from, body.Owner, body.Links)
+	canSync, err2 := tx.canSync(body.Room, from)
+	if err := cmp.Or(err, err2); err != nil {
+		return err
 	}
+	after, err := roster.Apply(before, roster.GotLegacyRoster{LegacyRoster: body, From: from, Consent: c.Consent, Legacy: !canSync}, roster.Time(tx.Now))
 	if err != nil {
 		return err
 	}
-	room, _, err = tx.receiveBatch(batch{from, body.Room, list, body.Links, body.Owner == from})
-	switch {
-	case err != nil || list[0].Kind != kindRoster:
-		return err
-	case room.State != Joined:
-		return tx.correctMembership(room, body.Room, from)
-	case !room.Has(from):
-		return nil
-	case !body.after(room.version):
-		return tx.confirm(room)
-	}
-	// The transfer to the sender is missing.
-	if err := tx.assumeVersion(room.ID, from, body.version); err != nil {
-		return err
-	}
-	return tx.tellOnce(room, room.Owner)
+	return tx.saveReceived(&before, &after, from, c)
 }
 
 // onLeave declines an invitation, or takes a member's own word that it has left.
-func (tx txn) onLeave(from string, body leave) error {
+func (tx txn) onLeave(from string, body roster.LegacyLeave) error {
 	if err := tx.dropInvitation(body.Room, from, true); err != nil {
 		return err
 	}
-	room, _, err := tx.room(body.Room)
-	m, known := room.Member(from)
-	if err != nil || !known {
-		return err
-	}
-	m.Joined = body.Joined
-	s := room.departure(from, m).statement
-	s.Term = body.Term
-	_, _, err = tx.receiveBatch(batch{from: from, room: room.ID, list: []arrival{{statement: s}}})
-	return err
+	return tx.apply(body.Room, roster.GotLegacyLeave{LegacyLeave: body, From: from})
 }
 
-// compareWithLegacy acts on another roster number of a legacy member, which passes nothing on.
-func (tx txn) compareWithLegacy(room Room, peer string, ahead bool) error {
-	if ahead {
-		return tx.tellOnce(room, room.Owner)
+// confirmByLegacy applies a sign of life of a legacy peer, if it is enough for [roster.LegacyConfirmed].
+func (tx txn) confirmByLegacy(s *roster.State, peer string) error {
+	if !s.Unconfirmed {
+		return nil
 	}
-	if _, handedOver, err := tx.lastTransfer(room.ID, tx.self); err != nil || !handedOver && room.Owner != tx.self {
-		return err
-	}
-	return tx.tellOnce(room, peer)
-}
-
-// confirmByLegacy ends the doubt after a restore on a sign of life of a legacy peer, which cannot
-// state what it knows. That is enough only if it is the owner, or if no member can answer a sync.
-func (tx txn) confirmByLegacy(room Room, peer string) error {
-	if !room.unconfirmed || peer == room.Owner {
-		return tx.confirm(room)
-	}
-	for _, m := range room.Present() {
-		if canSync, err := tx.canSync(room.ID, m.ACEID); err != nil || canSync && m.ACEID != tx.self {
+	for _, m := range s.Members.Present() {
+		if canSync, err := tx.canSync(s.Room, m.ACEID); err != nil || canSync && m.ACEID != tx.self && peer != s.Owner {
 			return err
 		}
 	}
-	return tx.confirm(room)
+	return tx.record(s, roster.LegacyConfirmed{})
 }
 
-// legacyState returns the message that replaces a sync: this identity's roster, or else a report.
-// body is nil if there is nothing to send.
-func (tx txn) legacyState(room Room, peer string) (messageType string, body any, err error) {
-	roster := legacyRoster{Room: room.ID, Title: room.Title, Owner: room.Owner, version: room.version, Members: room.Members}
-	m, known := room.Member(peer)
-	if !known {
-		return "", nil, nil
-	}
-	if room.State != Joined || room.Owner != tx.self {
-		transfer, handedOver, err := tx.lastTransfer(room.ID, tx.self)
-		if err != nil {
-			return "", nil, err
+// legacyMessage returns the message of the first profile for a notice. body is nil if there is none.
+func (tx txn) legacyMessage(s *roster.State, peer string, kind roster.NoticeKind) (messageType string, body any, err error) {
+	switch kind {
+	case roster.NoticeDeparture:
+		if leave, ok := s.ComposeLegacyLeave(); ok {
+			return leaveType, leave, nil
 		}
-		p, err := tx.peerState(room.ID, peer)
-		switch {
-		case err != nil:
-			return "", nil, err
-		case handedOver && p.Term < transfer.Term:
-			roster = handoverRoster(room, transfer)
-		case room.State == Joined && !m.Gone:
-			return reportType, report{Room: room.ID, Number: room.version.Number}, nil
-		default:
-			return "", nil, nil
+	case roster.NoticeState:
+		r, ok := s.ComposeLegacyRoster(peer)
+		if ok && s.Members.Has(peer) {
+			r.Links, err = tx.usedLinks(s.Room, peer)
+		}
+		if ok {
+			return rosterType, r, err
+		}
+		if s.Status == roster.Joined && s.Members.Has(peer) {
+			return reportType, report{Room: s.Room, Number: int64(s.Number)}, nil
 		}
 	}
-	if m.Gone {
-		owner, _ := findMember(roster.Members, roster.Owner)
-		if owner.ACEID == peer {
-			return "", nil, nil
-		}
-		roster.Members, roster.Number = []Member{owner, m}, max(roster.Number, m.Joined)
-		return rosterType, roster, nil
-	}
-	roster.Links, err = tx.usedLinks(room.ID, peer)
-	return rosterType, roster, err
-}
-
-// handoverRoster returns the legacy form of this identity's transfer.
-func handoverRoster(room Room, transfer statement) legacyRoster {
-	owner := transfer.Members[0]
-	members := slices.DeleteFunc(slices.Clone(room.Members), func(m Member) bool { return m.Joined > transfer.Number || m.ACEID == owner.ACEID })
-	return legacyRoster{Room: room.ID, Title: room.Title, Owner: owner.ACEID, version: transfer.version, Members: append(members, owner)}
-}
-
-// legacyLeave returns this identity's leave in the first profile, or nil if it has not left.
-func (tx txn) legacyLeave(room Room) (any, error) {
-	s, found, err := tx.statement(room.ID, slotDeparture, tx.self)
-	if found && err == nil && s.Kind == kindLeave {
-		return leave{room.ID, s.Members[0].Joined, s.Term}, nil
-	}
-	if own, _ := room.Member(tx.self); room.State == Left { // an earlier release has stored the room
-		return leave{room.ID, own.Joined, room.version.Term}, err
-	}
-	return nil, err
+	return "", nil, nil
 }
 
 // announceChoice tells a legacy member that the user has chosen the contact.

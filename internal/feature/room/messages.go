@@ -71,13 +71,6 @@ type forwarded struct {
 	permit
 }
 
-// leave declines an invitation, or ends the sender's membership for a legacy peer.
-type leave struct {
-	Room   string `json:"room"`
-	Joined int64  `json:"joined"`
-	Term   int64  `json:"term,omitempty"` // of the sender's roster
-}
-
 // control handles a control message, whose body has matched its schema.
 func (tx txn) control(m feature.Message) error {
 	tx.WantTurn()

@@ -1,38 +1,16 @@
 package room
 
 import (
-	"cmp"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/feature/names"
 	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
-
-// nameFrom turns any text into a name: "Ann Lee" becomes "ann-lee".
-func nameFrom(text, fallback string) string {
-	words := strings.FieldsFunc(roomstate.Fold(text), func(r rune) bool { return !roomstate.IsNameRune(r) })
-	name := []rune(strings.TrimLeftFunc(strings.Join(words, "-"), func(r rune) bool { return !roomstate.IsWordRune(r) }))
-	return cmp.Or(string(name[:min(len(name), roomstate.MaxNameLength)]), fallback)
-}
-
-// memberName returns the name for a member who wishes for one. A former member keeps its
-// name, and nobody else gets it.
-func (r Room) memberName(aceID, wish string) string {
-	if m, ok := r.Member(aceID); ok {
-		return m.Name
-	}
-	wish = nameFrom(wish, "member")
-	for n := 1; ; n++ {
-		if _, taken := r.Named(roomstate.Numbered(wish, n)); !taken && roomstate.Numbered(wish, n) != roomstate.Everybody {
-			return roomstate.Numbered(wish, n)
-		}
-	}
-}
 
 // holderOf says what already has a local name, or returns "" if the room may take it. A name
 // that the user has typed may hide names that others chose, except another room's. A title
@@ -82,22 +60,12 @@ func (tx txn) chosenName(typed, room string) (string, error) {
 	return name, tx.Contacts().CheckNaming(func() error { return tx.saveName(room, name) })
 }
 
-// saveName gives a room a local name, and creates the room if it is not known yet.
-func (tx txn) saveName(room, name string) error {
-	renamed, _, err := tx.room(room)
-	renamed.ID, renamed.Name = room, name
-	if err != nil {
-		return err
-	}
-	return tx.saveRoom(&renamed)
-}
-
 // nameOnEntry returns the local name of a room that this identity enters: the wished one, with
 // a number if it is taken. A link does not say to which room it leads, so an agent's join is
 // checked here. If the name would change to whom a rule applies, the room keeps its former
 // name, or gets a number if it has none. join is the zero Pairing for an invitation.
 func (tx txn) nameOnEntry(room, wish, former string, join feature.Pairing) (string, error) {
-	wish = nameFrom(wish, "room")
+	wish = roster.NameFrom(wish, "room")
 	invitations, err := tx.invitations()
 	if err != nil {
 		return "", err
@@ -120,19 +88,19 @@ func (tx txn) nameOnEntry(room, wish, former string, join feature.Pairing) (stri
 	}
 }
 
-// distinctName is [Room.memberName] for the owner, who also numbers a new name that looks like
+// distinctName returns the name that an owner gives a member. It numbers a new name that looks like
 // another one. Members take the names of a roster as they are, so that all have the same ones.
-func (r Room) distinctName(aceID, wish string) string {
-	name := r.memberName(aceID, wish)
-	if _, known := r.Member(aceID); known {
+func distinctName(members roster.Members, aceID, wish string) string {
+	name := members.NameFor(aceID, wish)
+	if _, known := members.Find(aceID); known {
 		return name
 	}
 	taken := map[string]bool{roomstate.Skeleton(roomstate.Everybody): true}
-	for _, m := range r.Members {
+	for _, m := range members {
 		taken[roomstate.Skeleton(m.Name)] = true
 	}
 	for n := 2; taken[roomstate.Skeleton(name)]; n++ {
-		name = roomstate.Numbered(nameFrom(wish, "member"), n)
+		name = roomstate.Numbered(roster.NameFrom(wish, "member"), n)
 	}
 	return name
 }

@@ -116,7 +116,13 @@ func (tx txn) introductionObstacle(room Room, peer string) (feature.Obstacle, er
 	case tx.self:
 		o.Advice += fmt.Sprintf(", give it a new link: ace room invite %[1]s; if it has left, remove it: ace room remove %[1]s %[1]s/%[2]s", room.Name, m.Name)
 	case peer:
-		o.Advice += " or has left, carry the room on: ace room create NAME --members-of " + room.Name
+		successor, err := tx.successor(room.ID)
+		if successor != "" {
+			o.Advice += " or has left, write in the room to which you have moved the members: ace send " + successor + " TEXT"
+		} else {
+			o.Advice += " or has left, carry the room on: ace room create NAME --members-of " + room.Name
+		}
+		return o, err
 	default:
 		o.Advice += fmt.Sprintf(", it needs a new link from the owner, %s/%s; if it has left, ask the owner to remove it", room.Name, owner.Name)
 	}

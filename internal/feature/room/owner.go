@@ -8,11 +8,12 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/feature/room/queue"
 	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -20,10 +21,10 @@ import (
 var (
 	ErrNameTaken      = errors.New("the name is taken")
 	ErrNotMember      = roomstate.ErrNotMember
-	ErrNotOwner       = errors.New("only the owner of a room can do that")
-	ErrOwnerStays     = errors.New("a room with other members needs an owner")
+	ErrNotOwner       = roster.ErrNotOwner
+	ErrOwnerStays     = roster.ErrOwnerStays
 	ErrPeerLacksRooms = errors.New("the contact runs a program that has no rooms")
-	ErrUnconfirmed    = errors.New("no member has confirmed the room since your backup was restored")
+	ErrUnconfirmed    = roster.ErrUnconfirmed
 	ErrChangesOwner   = errors.New("the invitation would change the owner of a room to which you belong")
 )
 
@@ -62,95 +63,33 @@ func (tx txn) owned(id string) (Room, error) {
 // Code: invalid_argument, with [ErrNameTaken] if another name is needed.
 func (r Rooms) Create(ctx context.Context, name, ownName, relay string) (room Room, err error) {
 	err = r.update(ctx, func(tx txn) error {
-		room = Room{ID: threadid.NewRoomID(), State: Joined, Owner: tx.self}
-		if room.Name, err = tx.chosenName(name, room.ID); err != nil {
-			return err
+		id := threadid.NewRoomID()
+		name, err := tx.chosenName(name, id)
+		if err == nil {
+			err = tx.saveName(id, name)
 		}
-		room.Title = room.Name
-		if err := tx.add(&room, tx.self, nameFrom(ownName, "owner"), relay); err != nil {
-			return err
+		if err == nil {
+			err = tx.apply(id, roster.Create{Title: name, OwnName: distinctName(nil, tx.self, roster.NameFrom(ownName, "owner")), Relay: relay})
 		}
-		return tx.publish(&room)
+		if err == nil {
+			room, _, err = tx.room(id)
+		}
+		return err
 	})
 	return room, err
 }
 
-// nextNumber advances the number of a room that this identity owns.
-func (tx txn) nextNumber(room *Room) int64 {
-	room.version.Number = max(room.version.Number+1, tx.Now*1000)
-	for _, m := range room.Members { // a member's entry may be from a roster that the owner has lost
-		room.version.Number = max(room.version.Number, m.Joined+1)
-	}
-	return room.version.Number
-}
-
-// add puts an identity on the roster. The caller publishes it.
-func (tx txn) add(room *Room, peer, wishedName, relay string) error {
-	m := Member{ACEID: peer, Name: room.distinctName(peer, wishedName), Relay: relay, Joined: tx.nextNumber(room), JoinedAt: tx.Now}
-	if old, _ := room.Member(peer); room.Has(peer) { // it has lost the room, and joins again
-		m.JoinedAt = old.JoinedAt
-	}
-	if err := tx.saveMember(room, m); err != nil {
-		return err
-	}
-	if err := tx.dropInvitation(room.ID, peer, true); err != nil || peer == tx.self {
-		return err
-	}
-	if err := tx.assumeVersion(room.ID, peer, version{}); err != nil {
-		return err
-	}
-	return tx.welcome(room, m)
-}
-
-// publish makes a new roster from the tables and has it sent to every member.
-func (tx txn) publish(room *Room) error {
-	tx.nextNumber(room)
-	for _, m := range room.Present() {
-		if m.Relay != "" && m.ACEID != room.Owner {
-			continue
-		}
-		if err := tx.updateRelay(room, m); err != nil {
+// addMembers puts identities on the roster, under names like those that they wish for.
+func (tx txn) addMembers(s *roster.State, joiners roster.Admit) error {
+	named := slices.Clone(s.Members)
+	for i, m := range joiners {
+		joiners[i].Name = distinctName(named, m.ACEID, m.Name)
+		named = append(named, joiners[i])
+		if err := tx.dropInvitation(s.Room, m.ACEID, true); err != nil {
 			return err
 		}
 	}
-	room.rosterTerm = room.version.Term
-	if err := tx.saveRoom(room); err != nil {
-		return err
-	}
-	if err := tx.settleStatements(room.roster().statement); err != nil {
-		return err
-	}
-	for _, m := range room.Present() {
-		if err := tx.tell(*room, m.ACEID); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// expel removes a member, and has it told.
-func (tx txn) expel(room *Room, m Member) error {
-	if err := tx.saveStatement(room.departure(tx.self, m), nil); err != nil {
-		return err
-	}
-	if err := tx.depart(room, m, Removed); err != nil {
-		return err
-	}
-	return tx.tell(*room, m.ACEID)
-}
-
-// updateRelay sets a member's relay to the first in its cached descriptor.
-func (tx txn) updateRelay(room *Room, m Member) error {
-	raw, err := tx.Store.Descriptor(m.ACEID)
-	if err != nil || raw == nil {
-		return err
-	}
-	agent, err := descriptor.DecodeStored(raw)
-	if err != nil || len(agent.Relays) == 0 || agent.Relays[0] == m.Relay {
-		return err
-	}
-	m.Relay = agent.Relays[0]
-	return tx.saveMember(room, m)
+	return tx.applyTo(s, joiners)
 }
 
 // vacancies returns how many more people can be invited, after those who already are.
@@ -171,7 +110,7 @@ func (tx txn) vacancies(room Room) (int, error) {
 			promised++
 		}
 	}
-	return min(MaxMembers-len(room.Present()), maxEntries-len(room.Members)) - promised, err
+	return min(MaxMembers-len(room.Present()), roster.MaxEntries-len(room.Members)) - promised, err
 }
 
 func (tx txn) needVacancies(room Room, places int) error {
@@ -234,39 +173,40 @@ func (tx txn) admitPaired(states ...string) error {
 	links = slices.DeleteFunc(links, func(l feature.Pairing) bool {
 		return l.Joining || !l.ForRoom || !slices.Contains(states, l.State)
 	})
-	changed := map[string]*Room{}
+	used := map[string][]feature.Pairing{}
 	for _, l := range links {
 		if first, err := tx.usePairing(l, l.Room); err != nil {
 			return err
-		} else if !first {
-			continue
-		}
-		room := changed[l.Room]
-		if room == nil {
-			stored, _, err := tx.room(l.Room)
-			if err != nil {
-				return err
-			}
-			room = &stored
-		}
-		if room.State != Joined || room.Owner != tx.self { // it was restored, and has since learnt of a transfer
-			continue
-		}
-		changed[room.ID] = room
-		if err := tx.add(room, l.Peer, l.PeerName, ""); err != nil {
-			return err
-		}
-		if err := tx.addUsedLink(room.ID, l); err != nil {
-			return err
+		} else if first {
+			used[l.Room] = append(used[l.Room], l)
 		}
 	}
-	for _, room := range changed {
-		if err := tx.publish(room); err != nil {
+	for room, places := range used {
+		if err := tx.admitPlaces(room, places); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+func (tx txn) admitPlaces(room string, places []feature.Pairing) error {
+	s, err := tx.load(room)
+	if err != nil || s.Status != roster.Joined || s.Owner != tx.self { // it was restored, and has since learnt of a transfer
+		return err
+	}
+	joiners := make(roster.Admit, len(places))
+	for i, l := range places {
+		joiners[i] = roster.Member{ACEID: l.Peer, Name: l.PeerName}
+	}
+	err = tx.addMembers(&s, joiners)
+	for i := 0; err == nil && i < len(places); i++ {
+		err = tx.addUsedLink(room, places[i])
+	}
+	return err
+}
+
+// maxLinks limits the links that accompany a roster.
+const maxLinks = 8
 
 // usedLinks returns the IDs of the latest links that a member has used. The member cannot tell
 // from a link to which room it leads, so its roster names them all.
@@ -321,7 +261,7 @@ func (r Rooms) Invite(ctx context.Context, roomID, peer string) error {
 		if err := tx.saveInvitation(peer, true, invite{room.ID, room.Title, len(room.Present())}); err != nil {
 			return err
 		}
-		return tx.renewTask(tx.newTask(room.ID, peer, inviteType))
+		return tx.queue().Renew(tx.newTask(room.ID, peer, inviteType))
 	})
 }
 
@@ -331,17 +271,14 @@ func (tx txn) inviteMember(room Room, peer string) error {
 	if peer == tx.self {
 		return nil
 	}
-	if err := tx.assumeVersion(room.ID, peer, version{}); err != nil {
-		return err
-	}
 	if _, err := tx.queue().Send(peer, inviteType, invite{room.ID, room.Title, min(len(room.Present()), MaxMembers)}); err != nil {
 		return err
 	}
-	return tx.tell(room, peer)
+	return tx.apply(room.ID, roster.Compare{With: peer, InFull: true})
 }
 
 // onAccepted adds a contact that has accepted its invitation.
-func (tx txn) onAccepted(room *Room, from, name string) error {
+func (tx txn) onAccepted(room Room, from, name string) error {
 	_, invited, err := tx.invitation(room.ID, from, true)
 	restored, err2 := tx.Store.IsRestored() // noteRestore has not yet ended the invitation
 	if err := cmp.Or(err, err2); err != nil {
@@ -350,10 +287,11 @@ func (tx txn) onAccepted(room *Room, from, name string) error {
 	if !invited || restored || room.State != Joined || room.Owner != tx.self {
 		return fault.New(fault.NotPermitted, "the invitation has expired or was withdrawn")
 	}
-	if err := tx.add(room, from, name, ""); err != nil {
+	s, err := tx.load(room.ID)
+	if err != nil {
 		return err
 	}
-	return tx.publish(room)
+	return tx.addMembers(&s, roster.Admit{{ACEID: from, Name: name}})
 }
 
 // Remove removes a member, or withdraws an invitation. Removing a present or former member
@@ -387,10 +325,7 @@ func (r Rooms) Remove(ctx context.Context, roomID, peer string) (cancelled int, 
 			}
 			return tx.dropInvitation(room.ID, peer, true)
 		}
-		if err := tx.expel(&room, m); err != nil {
-			return err
-		}
-		return tx.publish(&room)
+		return tx.apply(room.ID, roster.Remove{ACEID: peer})
 	})
 	if cancelled > 0 {
 		_ = r.Endpoint.AdvancePairings(ctx) // closes the card; the next pull repeats it
@@ -399,11 +334,11 @@ func (r Rooms) Remove(ctx context.Context, roomID, peer string) (cancelled int, 
 }
 
 // withdrawOffers ends the links and invitations of an owner who stops being one.
-func (tx txn) withdrawOffers(room Room) error {
-	if _, err := tx.Contacts().CancelLinks(room.ID); err != nil {
+func (tx txn) withdrawOffers(room string) error {
+	if _, err := tx.Contacts().CancelLinks(room); err != nil {
 		return err
 	}
-	return tx.Run("DELETE FROM room_invitation WHERE room = ? AND outgoing", room.ID)
+	return tx.Run("DELETE FROM room_invitation WHERE room = ? AND outgoing", room)
 }
 
 // Transfer makes another member the owner. Unused links and invitations stop working. If that
@@ -422,30 +357,18 @@ func (r Rooms) Transfer(ctx context.Context, roomID, peer string) error {
 		if !room.Has(peer) {
 			return fault.New(fault.InvalidArgument, "%s is not a member of %s", peer, room.Name)
 		}
-		// Two transfers for one term would split the room, and a backup may have lost the first.
-		if restored, err := tx.Store.IsRestored(); err != nil || restored || room.unconfirmed {
-			return cmp.Or(err, fault.Wrap(fault.NotPermitted, ErrUnconfirmed))
-		}
-		if err := tx.publish(&room); err != nil {
+		if err := tx.noteRestore(); err != nil {
 			return err
 		}
-		if err := tx.saveStatement(room.roster(), nil); err != nil {
+		s, err := tx.load(room.ID)
+		if err == nil {
+			err = tx.updateRelays(&s)
+		}
+		if err != nil {
 			return err
 		}
-		return tx.handOver(&room, room.transferTo(peer), nil)
+		return tx.applyTo(&s, roster.Transfer{To: peer})
 	})
-}
-
-// transferTo returns the owner's transfer. Its substitutes are the owner and the oldest other member.
-func (r Room) transferTo(peer string) statement {
-	next, _ := r.Member(peer)
-	own, _ := r.Member(r.Owner)
-	others := slices.DeleteFunc(r.Present(), func(m Member) bool { return m.ACEID == peer || m.ACEID == r.Owner })
-	successors := append([]Member{next, own}, others...)
-	return statement{
-		Kind: kindTransfer, Room: r.ID, Signer: r.Owner, version: version{r.version.Term + 1, r.version.Number},
-		Members: successors[:min(len(successors), maxSuccessors)],
-	}
 }
 
 // Leave ends this identity's membership. The posts stay in the mailbox.
@@ -461,59 +384,51 @@ func (r Rooms) Leave(ctx context.Context, roomID string) error {
 		if err != nil || room.State != Joined {
 			return err
 		}
-		if room.Owner == tx.self && len(room.Present()) > 1 {
-			return fault.Wrap(fault.NotPermitted, ErrOwnerStays)
-		}
-		own, _ := room.Member(tx.self)
-		left := room.departure(tx.self, own)
-		left.Members[0].JoinedAt = tx.Now
-		err = tx.withdrawOffers(room)
-		if err == nil {
-			err = tx.saveStatement(left, nil)
-		}
-		if err == nil {
-			err = tx.depart(&room, own, Left)
+		if err = tx.apply(room.ID, roster.Leave{}); err == nil {
+			err = tx.withdrawOffers(room.ID)
 		}
 		for _, m := range room.Present() {
-			if err == nil {
-				err = tx.takeLeaveOf(room, m.ACEID)
+			if err == nil && m.ACEID != tx.self {
+				err = tx.sendBeforeLeave(room.ID, m.ACEID)
 			}
 		}
 		return err
 	})
 }
 
-// takeLeaveOf has a member told that this identity has left. A member that it cannot reach
-// gets no more posts, and learns of the leave from the others.
-func (tx txn) takeLeaveOf(room Room, peer string) error {
-	queued, reachable, err := tx.lastPosts(room.ID, peer)
+// sendBeforeLeave makes what is queued for a member due, because the member refuses what the leave
+// overtakes. A member that cannot be reached gets no more posts, and learns of the leave from the others.
+func (tx txn) sendBeforeLeave(room, peer string) error {
+	queued, reachable, err := tx.lastPosts(room, peer)
 	if err == nil && !reachable {
-		err = tx.posts().StopCopies(room.ID, peer)
+		err = tx.posts().StopCopies(room, peer)
 	}
-	for _, id := range queued { // the member refuses a post that the leave overtakes
+	for _, id := range queued {
 		if err == nil {
 			err = tx.Store.MakeDue(id, tx.Now)
 		}
 	}
-	// A legacy member refuses a leave that overtakes the transfer, so both are queued again.
-	unfinished, err2 := tx.queue().Has(room.ID, peer, syncType)
-	if err = cmp.Or(err, err2); err == nil && unfinished {
-		err = tx.tell(room, peer)
+	state, unfinished, err2 := tx.queue().Find(queue.Task{Room: room, Peer: peer, Kind: syncType})
+	if err = cmp.Or(err, err2); err != nil || !unfinished {
+		return err
 	}
-	if err == nil && (reachable || unfinished || peer == room.Owner) {
-		err = tx.tellDeparture(room, peer)
-	}
-	return err
+	return tx.queue().Rebuild(state) // a legacy member needs a transfer before the leave
 }
 
-// lastPosts returns the pending copies for a member, and whether they can reach it after this
-// identity has left the room. Nobody is introduced to a former member.
+// lastPosts returns the pending copies for a member, and whether they can reach it after a leave.
 func (tx txn) lastPosts(room, peer string) (queued []string, reachable bool, err error) {
 	queued, err = tx.posts().PendingCopies(room, peer)
-	_, introduced, err2 := tx.Store.Permit(peer, store.PermitHeld)
-	sharesAnother, err3 := tx.Exists(`SELECT 1 FROM room_member JOIN room ON id = room
+	reachable, err2 := tx.staysReachable(room, peer)
+	return queued, reachable, cmp.Or(err, err2)
+}
+
+// staysReachable reports whether this identity can reach a member after it has left the room. Nobody is
+// introduced to a former member.
+func (tx txn) staysReachable(room, peer string) (bool, error) {
+	_, introduced, err := tx.Store.Permit(peer, store.PermitHeld)
+	sharesAnother, err2 := tx.Exists(`SELECT 1 FROM room_member JOIN room ON id = room
 		WHERE peer = ? AND room <> ? AND NOT gone AND state = 'member'`, peer, room)
-	return queued, introduced || sharesAnother, cmp.Or(err, err2, err3)
+	return introduced || sharesAnother, cmp.Or(err, err2)
 }
 
 // WouldMissPosts returns the members whose queued posts [Rooms.Leave] would end, because this
@@ -554,10 +469,9 @@ func (r Rooms) Rename(ctx context.Context, roomID, name string) error {
 		if room.Name, err = tx.chosenName(name, room.ID); err != nil {
 			return err
 		}
-		if room.State != Joined || room.Owner != tx.self {
-			return tx.saveRoom(&room)
+		if err := tx.saveName(room.ID, room.Name); err != nil || room.State != Joined || room.Owner != tx.self {
+			return err
 		}
-		room.Title = room.Name
-		return tx.publish(&room)
+		return tx.apply(room.ID, roster.Rename{Title: room.Name})
 	})
 }

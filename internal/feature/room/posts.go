@@ -27,7 +27,7 @@ func (tx txn) queued(m feature.Message) error {
 	if first, err := tx.posts().Queued(p, m); err != nil || !first {
 		return err
 	}
-	return tx.askRejectersAgain(p.Room)
+	return tx.notePost(p.Room)
 }
 
 // received records a post, and compares its roster number with this identity's. See unknown.go for a

@@ -3,9 +3,9 @@
 //
 // One owner keeps the roster, and each author sends a copy of a post to each member. The owner
 // is needed only to change the membership. It signs each change, so any member can pass the
-// change on to one that has missed it; see sync.go.
+// change on to one that has missed it. Package roster has these rules.
 //
-// This package has the membership, and is what other packages import. It builds on the packages
+// This package stores and sends the membership, and is what other packages import. It builds on the packages
 // post, mention, queue and roomstate, none of which imports it.
 //
 // The hooks and the owner's operations change the tables, and record there what must be
@@ -23,10 +23,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/feature/room/post"
 	"github.com/ace-toolkit/ace/internal/feature/room/queue"
 	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
 
 // MaxMembers limits the size of a room, including its owner.
-const MaxMembers = 100
+const MaxMembers = roster.MaxMembers
 
 // State says whether this identity belongs to a room.
 type State = roomstate.State
@@ -51,15 +52,12 @@ type Room struct {
 	Owner   string   // ACE ID
 	Members []Member // present and former ones, in the order of joining
 
-	version version
-	// rosterTerm is the term of the roster in force. It is behind until a new owner has published.
-	rosterTerm  int64
-	unconfirmed bool // see [Doubt.Restored]
+	number int64 // of the roster in force
 }
 
 // view returns the room as posts and mentions know it.
 func (r Room) view() roomstate.Room {
-	return roomstate.Room{ID: r.ID, Name: r.Name, Title: r.Title, State: r.State, Owner: r.Owner, Number: r.version.Number, Members: r.Members}
+	return roomstate.Room{ID: r.ID, Name: r.Name, Title: r.Title, State: r.State, Owner: r.Owner, Number: r.number, Members: r.Members}
 }
 
 // Present returns the members who have not left or been removed.
@@ -68,12 +66,8 @@ func (r Room) Present() []Member { return r.view().Present() }
 // Has reports whether an identity is a present member.
 func (r Room) Has(aceID string) bool { return r.view().Has(aceID) }
 
-func findMember(members []Member, aceID string) (Member, bool) {
-	return roomstate.Room{Members: members}.Member(aceID)
-}
-
 // Member returns the present or former member with an ACE ID.
-func (r Room) Member(aceID string) (Member, bool) { return findMember(r.Members, aceID) }
+func (r Room) Member(aceID string) (Member, bool) { return r.view().Member(aceID) }
 
 // Named returns the present or former member with a name, in any case. Blanks match the hyphen
 // that has replaced them.

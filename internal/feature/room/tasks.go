@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature/room/queue"
 	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
 
 const day = queue.Day
@@ -34,9 +35,15 @@ func (r Rooms) upkeep(ctx context.Context) error {
 	err = r.connect(ctx) // first, because a member whose permit has arrived needs no offer
 	var overdue []Member
 	introduce := func(tx txn) (err error) { overdue, err = tx.introduce(); return err }
+	compare := func(tx txn) error {
+		if err := tx.noteRestore(); err != nil {
+			return err
+		}
+		return tx.noteRejections()
+	}
 	runPostTasks := func(tx txn) error { return tx.posts().RunTasks() }
 	catchUp := func(tx txn) error { return tx.posts().CatchUp() }
-	for _, step := range []func(txn) error{txn.admitAnswered, txn.startComparisons, runPostTasks, txn.runTasks, introduce, catchUp, txn.prune} {
+	for _, step := range []func(txn) error{txn.admitAnswered, compare, runPostTasks, txn.runTasks, introduce, catchUp, txn.prune} {
 		err = errors.Join(err, r.update(ctx, step))
 	}
 	roomstate.LookUp(ctx, r.Endpoint.FeatureHost(), overdue) // the next offer repeats a lookup that fails
@@ -48,129 +55,109 @@ func (tx txn) prune() error {
 	return tx.Run("DELETE FROM room_invitation WHERE expires_at <= ?", tx.Now)
 }
 
-// expiryFor returns when a new task about the membership expires.
-func (tx txn) expiryFor(room Room, peer string) int64 {
-	if room.Owner == tx.self || room.Owner == peer {
-		return tx.Now + queue.LongLifetime
-	}
-	return tx.Now + queue.Lifetime
-}
-
 // newTask returns a task that lasts for [queue.Lifetime].
 func (tx txn) newTask(room, peer, kind string) queue.Task {
 	return queue.Task{Room: room, Peer: peer, Kind: kind, ExpiresAt: tx.Now + queue.Lifetime}
 }
 
-// ensureTask adds a task unless its message is in flight.
-func (tx txn) ensureTask(t queue.Task) error {
-	if t.Peer == tx.self {
-		return nil
-	}
-	return tx.queue().Ensure(t)
-}
-
-// renewTask adds a task whose content has changed, and stops the retries of the old content.
-func (tx txn) renewTask(t queue.Task) error {
-	if t.Peer == tx.self {
-		return nil
-	}
-	return tx.queue().Renew(t)
-}
-
 // runTasks advances the tasks of the membership.
 func (tx txn) runTasks() error {
-	rooms := map[string]Room{}
-	err := tx.queue().Run(tx.taskHandler(rooms))
-	for id, room := range rooms {
-		if err == nil && room.State == "" {
+	run := tx.newTaskRun()
+	err := tx.queue().Run(run.handler())
+	for id, s := range run.rooms {
+		if err == nil && s.Deleted {
 			err = tx.eraseStatements(id)
 		}
 	}
 	return err
 }
 
-// taskHandler returns the rules for the tasks of the membership, and loads their rooms into rooms. A
-// room has only its ID if this identity has never joined it, or has deleted it.
-func (tx txn) taskHandler(rooms map[string]Room) queue.Handler {
-	known := signatures{}
-	return queue.Handler{
-		Kinds: taskKinds,
-		IsOver: func(t queue.Task, last store.OutboxEntry) (bool, error) {
-			if _, loaded := rooms[t.Room]; !loaded {
-				room, _, err := tx.room(t.Room)
-				if err != nil {
-					return false, err
-				}
-				room.ID = t.Room
-				rooms[t.Room] = room
-			}
-			switch {
-			case last.State == store.Delivered && t.Kind == syncType:
-				return true, tx.noteDelivery(rooms[t.Room], t.Peer, last.Type)
-			case last.State == store.Rejected && t.Kind == reportType && t.ExpiresAt > tx.Now:
-				return true, tx.dropInvitation(t.Room, t.Peer, false)
-			}
-			return t.ExpiresAt <= tx.Now, nil
-		},
-		Send: func(t queue.Task) (id string, later bool, err error) {
-			room := rooms[t.Room]
-			messageType, body, err := tx.taskMessage(room, t, known)
-			if err == nil && body != nil {
-				id, err = tx.queue().Send(t.Peer, messageType, body)
-			}
-			if err == nil && t.Kind == syncType {
-				err = tx.Run("UPDATE room_member SET told = ? WHERE room = ? AND peer = ?", room.digest(), t.Room, t.Peer)
-			}
-			return id, false, err
-		},
-	}
+// taskRun has what one run of the tasks loads and signs once.
+type taskRun struct {
+	tx     txn
+	rooms  map[string]*roster.State
+	signed signatures
 }
 
-// noteDelivery assumes that a member has the version that it was sent. If it has not, it answers.
-// A legacy member does not answer a restored identity, so its receipt confirms the room.
-func (tx txn) noteDelivery(room Room, peer, messageType string) error {
-	if messageType != syncType {
-		if err := tx.confirmByLegacy(room, peer); err != nil || messageType == reportType {
-			return err
+func (tx txn) newTaskRun() taskRun { return taskRun{tx, map[string]*roster.State{}, signatures{}} }
+
+func (r taskRun) handler() queue.Handler {
+	return queue.Handler{Kinds: taskKinds, IsOver: r.isOver, Send: r.send}
+}
+
+func (r taskRun) state(room string) (*roster.State, error) {
+	if r.rooms[room] == nil {
+		s, err := r.tx.load(room)
+		if err != nil {
+			return nil, err
 		}
+		r.rooms[room] = &s
 	}
-	return tx.Run(`UPDATE room_member SET peer_term = ?1, peer_number = ?2 WHERE room = ?3 AND peer = ?4 AND told = ?5
-		AND (peer_term, peer_number) < (?1, ?2)`, room.version.Term, room.version.Number, room.ID, peer, room.digest())
+	return r.rooms[room], nil
 }
 
-// taskMessage returns the current content of a task. body is nil if it is no longer needed.
-func (tx txn) taskMessage(room Room, t queue.Task, known signatures) (messageType string, body any, err error) {
+func (r taskRun) isOver(t queue.Task, last store.OutboxEntry) (bool, error) {
+	if last.State != store.Delivered && t.ExpiresAt > r.tx.Now {
+		if last.State == store.Rejected && t.Kind == reportType {
+			return true, r.tx.dropInvitation(t.Room, t.Peer, false)
+		}
+		return false, nil
+	}
+	s, err := r.state(t.Room) // the last task of a deleted room ends some of its statements
+	if err != nil || last.State != store.Delivered || t.Kind != syncType {
+		return true, err
+	}
+	if last.Type != syncType { // a legacy member does not answer a restored identity
+		err = r.tx.confirmByLegacy(s, t.Peer)
+	}
+	if err != nil || last.Type == reportType {
+		return true, err
+	}
+	return true, r.tx.record(s, roster.Delivered{To: t.Peer})
+}
+
+func (r taskRun) send(t queue.Task) (id string, later bool, err error) {
+	s, err := r.state(t.Room)
+	if err != nil {
+		return "", false, err
+	}
+	messageType, body, err := r.message(s, t)
+	if err == nil && body != nil {
+		id, err = r.tx.queue().Send(t.Peer, messageType, body)
+	}
+	if err == nil && t.Kind == syncType {
+		err = r.tx.record(s, roster.Queued{To: t.Peer})
+	}
+	return id, false, err
+}
+
+// message returns the current content of a task. body is nil if it is no longer needed.
+func (r taskRun) message(s *roster.State, t queue.Task) (messageType string, body any, err error) {
 	if t.Kind == inviteType || t.Kind == reportType {
-		i, open, err := tx.invitation(t.Room, t.Peer, t.Kind == inviteType)
+		i, open, err := r.tx.invitation(t.Room, t.Peer, t.Kind == inviteType)
 		switch {
 		case open && i.Outgoing:
 			body = invite{t.Room, i.Title, i.Members}
 		case open && i.Accepted:
 			body = report{Room: t.Room, Name: i.ownName}
-		case !open && t.Kind == reportType && room.State == "":
+		case !open && t.Kind == reportType && s.Status == "":
 			body = report{Room: t.Room}
 		}
 		return t.Kind, body, err
 	}
-	canSync, err := tx.canSync(t.Room, t.Peer)
-	switch {
-	case err != nil || t.Kind == leaveType && room.State == Joined, t.Kind == passOnKind && !canSync:
+	kind := roster.NoticeKind(slices.Index(taskOf[:], t.Kind))
+	canSync, err := r.tx.canSync(t.Room, t.Peer)
+	if err != nil {
 		return "", nil, err
-	case !canSync && t.Kind == leaveType:
-		body, err = tx.legacyLeave(room)
-		return leaveType, body, err
-	case !canSync:
-		return tx.legacyState(room, t.Peer)
-	case t.Kind == syncType && room.State != Joined && room.Has(t.Peer): // the departure has the same statements
+	}
+	if !canSync || kind == roster.NoticeDeparture && s.DepartureOf(s.Self) == nil { // a legacy release has stored no leave
+		return r.tx.legacyMessage(s, t.Peer, kind)
+	}
+	content, needed := s.Compose(t.Peer, kind)
+	if !needed {
 		return "", nil, nil
 	}
-	if _, found, err := tx.statement(t.Room, slotDeparture, tx.self); err != nil {
-		return "", nil, err
-	} else if !found && t.Kind == leaveType {
-		body, err = tx.legacyLeave(room)
-		return leaveType, body, err
-	}
-	body, err = tx.syncFor(room, t.Peer, known)
+	body, err = r.tx.syncFor(s, t.Peer, content, r.signed)
 	return syncType, body, err
 }
 

@@ -30,12 +30,16 @@ func (tx txn) addUnknownRoom(id string) error {
 		return cmp.Or[error](err, fault.New(fault.NotPermitted, "the recipient does not have the room"))
 	}
 	for n := 1; ; n++ {
-		room := Room{ID: id, Name: roomstate.Numbered(unknownName, n), Title: unknownName, State: Unknown}
-		if holder, err := tx.holderOf(room.Name, id, true); err != nil {
+		name := roomstate.Numbered(unknownName, n)
+		if holder, err := tx.holderOf(name, id, true); err != nil {
 			return err
-		} else if holder == "" {
-			return tx.saveRoom(&room)
+		} else if holder != "" {
+			continue
 		}
+		if err := tx.saveName(id, name); err != nil {
+			return err
+		}
+		return tx.Run("UPDATE room SET title = ?, state = 'unknown' WHERE id = ?", unknownName, id)
 	}
 }
 
@@ -56,5 +60,5 @@ func (tx txn) askForRoom(room, author string) error {
 	if _, invited, err := tx.invitation(room, author, false); err != nil || invited {
 		return err
 	}
-	return tx.ensureTask(tx.newTask(room, author, reportType))
+	return tx.queue().Ensure(tx.newTask(room, author, reportType))
 }

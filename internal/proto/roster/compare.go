@@ -133,10 +133,6 @@ func (e Heard) apply(s *State) error {
 	return nil
 }
 
-// IsSettled reports whether a present member's [Heard] with a number would do nothing. It reads no
-// members or peers, and only the pending statements.
-func (s *State) IsSettled(n Number) bool { return n == s.Number && !s.Unconfirmed && !s.hasPending() }
-
 // Rejected says that a member has rejected a post with not_permitted. It may have left, or it may not
 // list this identity.
 type Rejected struct {

@@ -38,6 +38,7 @@ func (e Admit) apply(s *State) error {
 		s.setMember(m)
 		s.assume(m.ACEID, Version{})
 	}
+	s.Last.Admitted = true
 	s.publish()
 	return nil
 }

@@ -60,6 +60,7 @@ type State struct {
 type Outcome struct {
 	Changes   []Change // in their order
 	Published bool     // this identity has made a new roster
+	Admitted  bool     // the new members are those that this identity has just admitted
 	// Entered says that this identity has accepted a roster without a proof, as a newcomer or
 	// because a person has confirmed another owner.
 	Entered    bool
@@ -182,15 +183,15 @@ type Held struct {
 	Pending bool  // no roster of the owner shows the statement yet
 }
 
-// SameKey reports whether one of two statements replaces the other.
-func (h *Held) SameKey(other *Held) bool {
+// sameKey reports whether one of two statements replaces the other.
+func (h *Held) sameKey(other *Held) bool {
 	return h.Slot == other.Slot && h.Begins == other.Begins &&
 		(h.Slot != SlotRoster || h.Number == other.Number) && (h.Slot != SlotDeparture || h.subject() == other.subject())
 }
 
 func (s *State) hold(h Held) {
 	for i := range s.Statements {
-		if s.Statements[i].SameKey(&h) {
+		if s.Statements[i].sameKey(&h) {
 			s.Statements[i] = h
 			return
 		}

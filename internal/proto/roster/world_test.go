@@ -214,7 +214,7 @@ func (w *world) receive(p *packet) {
 			}
 		}
 	case n.Status == Joined && n.Members.Has(from.Self):
-		if !n.IsSettled(p.number) {
+		if p.number != n.Number || n.Unconfirmed || n.hasPending() { // the caller takes the same shortcut
 			w.apply(n, Heard{From: from.Self, Number: p.number})
 		}
 	case n.Status != "" || n.Deleted:
