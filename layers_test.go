@@ -109,7 +109,7 @@ var owners = map[string][]string{
 	"golang.org/x/sync":           {"core/internal/inboxloop"},
 	"golang.org/x/sys":            {"core/suite", "internal/sys/sysinfo", "keystore", "internal/cli/...", "internal/sys/progress", "internal/sys/tcpinfo", "internal/feature/handler", "internal/sys/suspend", "internal/sys/unlock", "relaysvc/relaydb"},
 	"golang.org/x/term":           {"internal/cli/..."},
-	"golang.org/x/text":           {"internal/app/mailbox", "core/store", "internal/feature/room/roomstate", "internal/text/lookalike"},
+	"golang.org/x/text":           {"internal/app/mailbox", "core/store", "internal/feature/room/roomstate", "internal/proto/roster", "internal/text/lookalike"},
 	"modernc.org/libc":            {"core/sqlconn", "internal/testing/faultdisk"},
 	"modernc.org/sqlite":          {"core/sqlconn", "relaysvc/relaydb", "internal/testing/faultdisk"},
 	"github.com/spf13/cobra":      {"internal/cli/..."},

@@ -8,32 +8,43 @@ import (
 	"github.com/ace-toolkit/ace/internal/feature/room"
 )
 
-// WarnOfOldMembers warns if the user's list of a room's members may be out of date.
+// WarnOfOldMembers warns if the user's list of a room's members may be out of date, and names a command
+// that repairs it.
 func (s *Service) WarnOfOldMembers(ctx context.Context, in room.Room, warn func(string, ...any)) {
 	doubt, _ := s.Rooms().Doubt(ctx, in) // the caller's own work reports a failing store
-	carryOn := "move the members to a new room with " + s.Command("room create NAME --members-of "+in.Name)
-	repair := "if this warning stays, ask the present owner to invite you and them again, or " + carryOn
-	if in.Owner == s.ACEID() {
-		repair = fmt.Sprintf("if this warning stays, compare %s with them; then invite them again, remove whoever has left, or %s", s.Command("room show "+in.Name), carryOn)
-	}
-	var cause string
+	var cause, repair string
 	switch {
 	case len(doubt.Members) > 0:
-		cause = fmt.Sprintf("%s reported a change without a proof; %s", memberNames(in, doubt.Members), repair)
+		cause, repair = memberNames(in, doubt.Members)+" reported other members or another owner", s.howToAgree(ctx, in, doubt.Members[0])
 	case doubt.Inherited:
-		cause = "the former owner's last changes have not arrived, and they count until you change the room; if this warning stays, keep the present members with " +
-			s.Command("room rename "+in.Name+" "+in.Name)
+		cause, repair = "the former owner's last changes have not arrived", "keep the present members: "+s.Command("room rename "+in.Name+" "+in.Name)
 	case doubt.Restored:
-		cause = "no member has confirmed it since your backup was restored; " + s.Command("pull") +
-			" asks the members who can be reached; for any other, see " + s.Command("why "+in.Name+"/MEMBER")
-	case in.State == room.Joined && !in.Has(in.Owner):
-		cause = "its owner has left, and no successor is known; if this warning stays, " + carryOn
+		cause, repair = "no member has confirmed it since your backup was restored", "ask a member to run ace pull, and then run "+s.Command("pull")
+	case doubt.Ownerless:
+		cause, repair = "its owner has left", s.HowToCarryOn(ctx, in)
 	case len(doubt.Rejecters) > 0:
-		cause = fmt.Sprintf("%s rejected one of your posts; the lists are compared when they next run ace; %s", memberNames(in, doubt.Rejecters), repair)
+		cause, repair = memberNames(in, doubt.Rejecters)+" rejected one of your posts", s.howToAgree(ctx, in, doubt.Rejecters[0])
 	default:
 		return
 	}
-	warn("the list of members of %s may be out of date, because %s", in.Name, cause)
+	warn("the list of members of %s may be out of date, because %s; if this warning stays, %s", in.Name, cause, repair)
+}
+
+// howToAgree returns the step that ends a disagreement with a member. Only an owner can end it within the room.
+func (s *Service) howToAgree(ctx context.Context, in room.Room, peer string) string {
+	if successor, _ := s.Rooms().Successor(ctx, in.ID); in.Owner != s.ACEID() || successor != "" {
+		return s.HowToCarryOn(ctx, in)
+	}
+	name := memberNames(in, []string{peer})
+	return fmt.Sprintf("run %s, or %s if they have left", s.Command("room invite "+in.Name+" "+name), s.Command("room remove "+in.Name+" "+name))
+}
+
+// HowToCarryOn returns the step with which a member continues a room without its owner.
+func (s *Service) HowToCarryOn(ctx context.Context, in room.Room) string {
+	if successor, _ := s.Rooms().Successor(ctx, in.ID); successor != "" { // it only improves the advice
+		return "write in the room to which you have moved the members: " + s.Command("send "+successor+" TEXT")
+	}
+	return "move the members to a new room: " + s.Command("room create NAME --members-of "+in.Name)
 }
 
 func memberNames(in room.Room, peers []string) string {

@@ -218,8 +218,8 @@ func (r Service) explain(err error, in room.Room) error {
 		return apperr.Hintf(app.AsUsage(err), "choose another name; a room keeps its name even after you leave, until you run %s or %s",
 			r.s.Command("room rename ROOM NAME"), r.s.Command("room delete ROOM"))
 	case errors.Is(err, room.ErrNotOwner):
-		return apperr.Hintf(err, "ask the owner to do it, or to hand the room over with ace room transfer; if the owner is gone or has lost its data, carry the room on: %s",
-			r.s.Command("room create NAME --members-of "+in.Name))
+		return apperr.Hintf(err, "ask the owner to do it, or to hand the room over with ace room transfer; if the owner is gone or has lost its data, %s",
+			peers.Of(r.s).HowToCarryOn(context.Background(), in))
 	case errors.Is(err, room.ErrUnconfirmed):
 		return apperr.Hintf(err, "the room may have another owner by now; wait until a member has run ace pull, and then try again")
 	case errors.Is(err, room.ErrStillMember):

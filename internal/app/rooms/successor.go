@@ -27,7 +27,7 @@ func (r Service) InviteMembersOf(ctx context.Context, in, old room.Room) (invite
 			invited++
 		}
 	}
-	return invited, nil
+	return invited, r.s.Rooms().SetSuccessor(ctx, old.ID, in.ID)
 }
 
 // OwnerChange returns a description of the change if an invitation would replace the owner of a

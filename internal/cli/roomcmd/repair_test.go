@@ -60,6 +60,7 @@ func TestAMemberCarriesARoomOnWithoutItsOwner(t *testing.T) {
 	s.says(apperr.ExitNotAllowed, "room create NAME --members-of team", "bob room remove team cy --yes")
 	s.says(apperr.ExitUsage, "only one of", "bob room create crew --members-of team --invite 2")
 	s.says(0, "team/ann is not invited", "bob room create crew --members-of team")
+	s.says(apperr.ExitNotAllowed, "you have moved the members: ace --as bob send crew TEXT", "bob room remove team cy --yes")
 	s.says(apperr.ExitNotAllowed, "who has accepted", "bob send crew early")
 	s.run("cy room accept crew")
 	s.pull("bob", "cy")

@@ -79,7 +79,11 @@ func TestARoomAddsNoRequestToAnIdlePull(t *testing.T) {
 func BenchmarkRoom(b *testing.B) {
 	small, large := newWorld(b, 1), newWorld(b, 1)
 	small.teamOf(5)
-	author := large.teamOf(50)[0]
+	members := 50
+	if testing.Short() {
+		members = 6
+	}
+	author := large.teamOf(members)[0]
 	joinCost := large.joinCost()
 	joinRatio := float64(joinCost) / float64(small.joinCost())
 	storeRatio := author.storeBytes() / small.users[0].storeBytes()

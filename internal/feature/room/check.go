@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
 
 // CheckOwner returns the error with which an owner's operation would refuse this identity.
@@ -20,8 +20,8 @@ func (r Rooms) CheckOwner(ctx context.Context, roomID string) error {
 // CheckForm checks that a room can have a typed name, without an identity. Code:
 // invalid_argument.
 func CheckForm(typed string) error {
-	if !roomstate.IsName(roomstate.Fold(typed)) {
-		return fault.New(fault.InvalidArgument, "a room's name has up to %d letters, digits, hyphens and underscores, such as %s", roomstate.MaxNameLength, nameFrom(typed, "team"))
+	if !roster.IsName(roster.Fold(typed)) {
+		return fault.New(fault.InvalidArgument, "a room's name has up to %d letters, digits, hyphens and underscores, such as %s", roster.MaxNameLength, roster.NameFrom(typed, "team"))
 	}
 	return nil
 }

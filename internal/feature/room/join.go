@@ -9,7 +9,6 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/feature"
-	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
 	"github.com/ace-toolkit/ace/internal/proto/roster"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
@@ -76,7 +75,7 @@ func (tx txn) dropInvitation(room, peer string, outgoing bool) error {
 // onInvite stores an invitation. A member that gets one from its owner may have been removed.
 // One from anybody else offers a change of the owner, which only a person can accept.
 func (tx txn) onInvite(from string, body invite) error {
-	if !threadid.IsRoomID(body.Room) || !roomstate.IsName(body.Title) {
+	if !threadid.IsRoomID(body.Room) || !roster.IsName(body.Title) {
 		return fault.New(fault.InvalidBody, "the invitation has a malformed ID or title")
 	}
 	if room, _, err := tx.room(body.Room); err != nil {

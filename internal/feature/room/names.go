@@ -35,7 +35,7 @@ func (tx txn) holderOf(name, room string, isTitle bool) (string, error) {
 // isTitle reports whether a name is the title in an invitation to a room.
 func (tx txn) isTitle(name, room string) (bool, error) {
 	list, err := tx.invitations()
-	return slices.ContainsFunc(list, func(i Invitation) bool { return i.Room == room && !i.Outgoing && roomstate.Fold(i.Title) == name }), err
+	return slices.ContainsFunc(list, func(i Invitation) bool { return i.Room == room && !i.Outgoing && roster.Fold(i.Title) == name }), err
 }
 
 // chosenName checks a local name that the user has typed. room is "" if it is not known yet.
@@ -45,7 +45,7 @@ func (tx txn) chosenName(typed, room string) (string, error) {
 	if err := CheckForm(typed); err != nil {
 		return "", err
 	}
-	name := roomstate.Fold(typed)
+	name := roster.Fold(typed)
 	isTitle, err := tx.isTitle(name, room)
 	if err != nil {
 		return name, err
@@ -71,8 +71,8 @@ func (tx txn) nameOnEntry(room, wish, former string, join feature.Pairing) (stri
 		return "", err
 	}
 	for n := 1; ; n++ {
-		name := roomstate.Numbered(wish, n)
-		typed := name == roomstate.Fold(join.Room) || slices.ContainsFunc(invitations, func(i Invitation) bool { return i.Room == room && i.name == name })
+		name := roster.Numbered(wish, n)
+		typed := name == roster.Fold(join.Room) || slices.ContainsFunc(invitations, func(i Invitation) bool { return i.Room == room && i.name == name })
 		if holder, err := tx.holderOf(name, room, !typed); err != nil {
 			return "", err
 		} else if holder != "" {
@@ -95,12 +95,12 @@ func distinctName(members roster.Members, aceID, wish string) string {
 	if _, known := members.Find(aceID); known {
 		return name
 	}
-	taken := map[string]bool{roomstate.Skeleton(roomstate.Everybody): true}
+	taken := map[string]bool{roomstate.Skeleton(roster.Everybody): true}
 	for _, m := range members {
 		taken[roomstate.Skeleton(m.Name)] = true
 	}
 	for n := 2; taken[roomstate.Skeleton(name)]; n++ {
-		name = roomstate.Numbered(roster.NameFrom(wish, "member"), n)
+		name = roster.Numbered(roster.NameFrom(wish, "member"), n)
 	}
 	return name
 }

@@ -3,7 +3,7 @@ package room
 import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/feature"
-	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
 
 // covers reports whether a rule of the policy that names a room applies to a message. A post
@@ -11,7 +11,7 @@ import (
 // unless the peer has a petname.
 func (tx txn) covers(name string, m feature.Message) (known, covers bool, err error) {
 	var id string
-	if known, err = tx.Row("SELECT id FROM room WHERE name = ?", []any{roomstate.Fold(name)}, &id); err != nil || !known {
+	if known, err = tx.Row("SELECT id FROM room WHERE name = ?", []any{roster.Fold(name)}, &id); err != nil || !known {
 		return false, false, err
 	}
 	if p, ok := ParsePost(m.Type, m.ThreadID); ok {

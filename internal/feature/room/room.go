@@ -72,7 +72,7 @@ func (r Room) Member(aceID string) (Member, bool) { return r.view().Member(aceID
 // Named returns the present or former member with a name, in any case. Blanks match the hyphen
 // that has replaced them.
 func (r Room) Named(name string) (Member, bool) {
-	name = strings.Join(strings.Fields(roomstate.Fold(name)), "-")
+	name = strings.Join(strings.Fields(roster.Fold(name)), "-")
 	for _, m := range r.Members {
 		if m.Name == name {
 			return m, true
@@ -165,7 +165,7 @@ func (r Rooms) List(ctx context.Context) (list []Room, err error) {
 func (r Rooms) Find(ctx context.Context, nameOrID string) (room Room, found bool, err error) {
 	err = r.view(ctx, func(tx txn) error {
 		id := nameOrID
-		if _, err := tx.Row("SELECT id FROM room WHERE name = ?", []any{roomstate.Fold(nameOrID)}, &id); err != nil {
+		if _, err := tx.Row("SELECT id FROM room WHERE name = ?", []any{roster.Fold(nameOrID)}, &id); err != nil {
 			return err
 		}
 		room, found, err = tx.roomOrUnknown(id)

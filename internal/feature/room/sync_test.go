@@ -28,6 +28,13 @@ func (u *user) wantOwner(owner *user) {
 	}
 }
 
+// describe returns a user's view of the room, with a star for the owner.
+func describe(u *user) string {
+	in := u.room()
+	owner, _ := in.Member(in.Owner)
+	return fmt.Sprintf("%s %s *%s %v", u.roomName, in.State, owner.Name, u.memberNames())
+}
+
 func (u *user) doubt() room.Doubt {
 	d, err := u.rooms().Doubt(u.t.Context(), u.room())
 	u.must(err)
@@ -395,28 +402,6 @@ func TestALegacyRosterCannotKeepAMemberFromATransfer(t *testing.T) {
 	w.now.Add(60)
 	ann.handOver(bob)
 	settle(team...)
-	cat.wantOwner(bob)
-}
-
-// Bob answers with a legacy roster, as he does while he has Cat's descriptor from before an upgrade.
-func TestAMemberAsksTheSenderOfAnUnprovenLegacyRoster(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1)
-	team := w.team("ann", "bob", "cat")
-	ann, bob, cat := team[0], team[1], team[2]
-	restore := cat.backup()
-	ann.handOver(bob)
-	settle(team...)
-	ann.leave()
-	settle(team...)
-	restore()
-	settle(cat, bob)
-	cat.wantOwner(ann)
-	members, err := json.Marshal(bob.room().Members)
-	w.must(err)
-	bob.sendControl(cat, "ace-toolkit:room:roster:1", fmt.Sprintf(`{"room":%q,"title":"team","owner":%q,"term":1,"number":%d,"members":%s}`,
-		bob.room().ID, bob.ACEID(), w.now.Add(60)*1000, members))
-	w.meet(cat, bob)
 	cat.wantOwner(bob)
 }
 

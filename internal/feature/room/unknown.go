@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
 
 // A post can arrive for a room that this identity does not have: it may be joining that room, or
@@ -30,7 +30,7 @@ func (tx txn) addUnknownRoom(id string) error {
 		return cmp.Or[error](err, fault.New(fault.NotPermitted, "the recipient does not have the room"))
 	}
 	for n := 1; ; n++ {
-		name := roomstate.Numbered(unknownName, n)
+		name := roster.Numbered(unknownName, n)
 		if holder, err := tx.holderOf(name, id, true); err != nil {
 			return err
 		} else if holder != "" {

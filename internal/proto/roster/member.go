@@ -25,6 +25,9 @@ type Time int64
 // Day is the length of a day.
 const Day Time = 86400
 
+// maxClockOffset limits how far the time of joining may differ from the clock of the owner.
+const maxClockOffset Time = 300
+
 // Number identifies a roster. It rises with each one, and is at least the owner's time in
 // milliseconds, so an owner that was restored from a backup does not repeat a number.
 type Number int64
@@ -104,25 +107,26 @@ const (
 // Fold returns the form in which names are stored and compared.
 func Fold(name string) string { return norm.NFC.String(strings.ToLower(name)) }
 
-func isWordRune(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }
+// IsWordRune reports whether a name can start with a character.
+func IsWordRune(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }
 
 // IsNameRune reports whether the name of a room or a member can contain a character.
 func IsNameRune(r rune) bool {
 	invisible := r >= utf8.RuneSelf && unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
-	return !invisible && (isWordRune(r) || unicode.IsMark(r) || r == '-' || r == '_')
+	return !invisible && (IsWordRune(r) || unicode.IsMark(r) || r == '-' || r == '_')
 }
 
 // IsName reports whether s can name a room or a member. It allows no "/", "+", "@" or ".",
 // so that team/bob+backend and a mention at the end of a sentence have one reading.
 func IsName(s string) bool {
 	first, _ := utf8.DecodeRuneInString(s)
-	return isWordRune(first) && utf8.RuneCountInString(s) <= MaxNameLength && !strings.ContainsFunc(s, func(r rune) bool { return !IsNameRune(r) })
+	return IsWordRune(first) && utf8.RuneCountInString(s) <= MaxNameLength && !strings.ContainsFunc(s, func(r rune) bool { return !IsNameRune(r) })
 }
 
 // NameFrom turns any text into a name: "Ann Lee" becomes "ann-lee".
 func NameFrom(text, fallback string) string {
 	words := strings.FieldsFunc(Fold(text), func(r rune) bool { return !IsNameRune(r) })
-	name := []rune(strings.TrimLeftFunc(strings.Join(words, "-"), func(r rune) bool { return !isWordRune(r) }))
+	name := []rune(strings.TrimLeftFunc(strings.Join(words, "-"), func(r rune) bool { return !IsWordRune(r) }))
 	return cmp.Or(string(name[:min(len(name), MaxNameLength)]), fallback)
 }
 

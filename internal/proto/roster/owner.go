@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -23,7 +24,7 @@ func (e Create) apply(s *State) error {
 	return Admit{{ACEID: s.Self, Name: e.OwnName, Relay: e.Relay}}.apply(s)
 }
 
-// Admit adds members, with one new roster. Their Joined and JoinedAt are ignored.
+// Admit adds members, with one new roster. Their Joined is ignored, and their JoinedAt is now unless it is set.
 type Admit []Member
 
 func (e Admit) apply(s *State) error {
@@ -31,7 +32,7 @@ func (e Admit) apply(s *State) error {
 		return err
 	}
 	for _, m := range e {
-		m.Name, m.Joined, m.JoinedAt = s.Members.NameFor(m.ACEID, m.Name), Membership(s.nextNumber()), s.Last.now
+		m.Name, m.Joined, m.JoinedAt = s.Members.NameFor(m.ACEID, m.Name), Membership(s.nextNumber()), cmp.Or(m.JoinedAt, s.Last.now)
 		if old, _ := s.Members.Find(m.ACEID); old.present() { // it has lost the room, and joins again
 			m.JoinedAt = old.JoinedAt
 		}

@@ -140,7 +140,8 @@ func (s *State) depart(m Member) {
 func (s *State) applyTransfer(transfer Signed) {
 	if transfer.Signer == s.Self {
 		for _, m := range s.Members.Present() {
-			if m.JoinedAt > transfer.Number.Time() && m.ACEID != s.Self {
+			// A member that has only lost its data and joined again keeps its time of joining.
+			if Number(m.Joined) > transfer.Number && m.JoinedAt > transfer.Number.Time()-maxClockOffset {
 				s.expel(m)
 			}
 		}

@@ -157,3 +157,16 @@ func TestTheDigestIsTheSpecifiedOne(t *testing.T) {
 		t.Errorf("the digest is %s", got)
 	}
 }
+
+// A new owner sends a legacy roster while it has a member's descriptor from before an upgrade.
+func TestAMemberAsksTheSenderOfAnUnprovenLegacyRoster(t *testing.T) {
+	t.Parallel()
+	s := exampleRoom()
+	b := s.Members[1]
+	s.Self = s.Members[2].ACEID
+	roster := LegacyRoster{Room: s.Room, Title: "team", Owner: b.ACEID, Version: Version{2, 20}, Members: s.Members}
+	after, err := Apply(s, GotLegacyRoster{LegacyRoster: roster, From: b.ACEID}, 1000)
+	if c, _ := after.Compose(b.ACEID, NoticeState); err != nil || after.Owner != s.Owner || len(Owed(&after, b.ACEID)) != 1 || !c.Asks {
+		t.Errorf("the owner is %s, and the sender gets %+v with %+v: %v", after.Owner, Owed(&after, b.ACEID), c, err)
+	}
+}

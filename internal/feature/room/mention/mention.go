@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -104,7 +105,7 @@ func Candidates(r roomstate.Room, self string) (names []string) {
 			names = append(names, m.Name)
 		}
 	}
-	return append(names, roomstate.Everybody)
+	return append(names, roster.Everybody)
 }
 
 // spelling is a name in the form in which it is compared with a text.
@@ -117,7 +118,7 @@ type spelling struct {
 }
 
 func spellings(r roomstate.Room) []spelling {
-	list, taken := []spelling{{Member: roomstate.Member{Name: roomstate.Everybody}, key: roomstate.Everybody}}, map[string]bool{roomstate.Skeleton(roomstate.Everybody): true}
+	list, taken := []spelling{{Member: roomstate.Member{Name: roster.Everybody}, key: roster.Everybody}}, map[string]bool{roomstate.Skeleton(roster.Everybody): true}
 	for _, m := range r.Members {
 		taken[roomstate.Skeleton(m.Name)] = true
 	}
@@ -177,8 +178,8 @@ type mentionFinder struct {
 // read records what follows an "@". It returns the length of a member's name, with the room and
 // the agent, or 0 if there is none.
 func (f *mentionFinder) read(text string) int {
-	word, afterWord := cutWord(text, roomstate.IsNameRune)
-	if first, _ := utf8.DecodeRuneInString(word); !roomstate.IsWordRune(first) {
+	word, afterWord := cutWord(text, roster.IsNameRune)
+	if first, _ := utf8.DecodeRuneInString(word); !roster.IsWordRune(first) {
 		return 0
 	}
 	rest, inPath := text, continuesPath(afterWord)
@@ -190,7 +191,7 @@ func (f *mentionFinder) read(text string) int {
 	last, _ := utf8.DecodeLastRuneInString(name)
 	switch {
 	case n == 0 && inPath && isCalled(f.room, word):
-		name, _ = cutWord(rest, roomstate.IsNameRune)
+		name, _ = cutWord(rest, roster.IsNameRune)
 		f.miss(name, false, name)
 		return 0
 	case n == 0 && !inPath && !strings.HasPrefix(afterWord, "@"):
@@ -243,8 +244,8 @@ func (f *mentionFinder) add(member roomstate.Member, agent string) {
 
 // miss records an @word that names no present member. meant is the part of it that is a name.
 func (f *mentionFinder) miss(word string, former bool, meant string) {
-	if letters := []rune(word); len(letters) > roomstate.MaxNameLength {
-		word = string(letters[:roomstate.MaxNameLength])
+	if letters := []rune(word); len(letters) > roster.MaxNameLength {
+		word = string(letters[:roster.MaxNameLength])
 	}
 	if len(f.Unmatched) < maxUnmatched && !slices.ContainsFunc(f.Unmatched, func(u Unmatched) bool { return u.Word == word }) {
 		similar, _ := f.room.Similar(meant)
@@ -255,14 +256,14 @@ func (f *mentionFinder) miss(word string, former bool, meant string) {
 // cutAgent cuts +AGENT from the start of a text. agent is "" if there is none.
 func cutAgent(text string) (agent, rest string) {
 	after, found := strings.CutPrefix(text, "+")
-	agent, rest = cutWord(after, func(r rune) bool { return r < utf8.RuneSelf && (roomstate.IsNameRune(r) || r == '.') })
+	agent, rest = cutWord(after, func(r rune) bool { return r < utf8.RuneSelf && (roster.IsNameRune(r) || r == '.') })
 	if !found || !endsWord(agent, rest) {
 		return "", text
 	}
 	return agent, rest
 }
 
-func continuesWord(r rune) bool { return roomstate.IsNameRune(r) && r != '-' && r != '_' }
+func continuesWord(r rune) bool { return roster.IsNameRune(r) && r != '-' && r != '_' }
 
 // isUnspaced reports whether a character belongs to a script in which no blank separates a name
 // from the next word. Korean has blanks, but attaches particles to a name.
@@ -282,7 +283,7 @@ func endsWord(name, rest string) bool {
 
 // isDomain reports whether a text starts like the host of an email address.
 func isDomain(text string) bool {
-	isASCII := func(r rune) bool { return r < utf8.RuneSelf && roomstate.IsNameRune(r) }
+	isASCII := func(r rune) bool { return r < utf8.RuneSelf && roster.IsNameRune(r) }
 	label, rest := cutWord(text, isASCII)
 	return label != "" && len(rest) > 1 && rest[0] == '.' && isASCII(rune(rest[1]))
 }
@@ -291,7 +292,7 @@ func isDomain(text string) bool {
 func continuesPath(text string) bool {
 	after, found := strings.CutPrefix(text, "/")
 	next, _ := utf8.DecodeRuneInString(after)
-	return found && roomstate.IsNameRune(next)
+	return found && roster.IsNameRune(next)
 }
 
 // isCalled reports whether a word names the room in a mention. The author's own name for the
@@ -300,7 +301,7 @@ func continuesPath(text string) bool {
 func isCalled(r roomstate.Room, word string) bool {
 	title := roomstate.FoldForMatch(r.Title)
 	n, _ := strconv.Atoi(word[strings.LastIndex(word, "-")+1:])
-	return word == roomstate.FoldForMatch(r.Name) || word == title || n > 1 && word == roomstate.Numbered(title, n)
+	return word == roomstate.FoldForMatch(r.Name) || word == title || n > 1 && word == roster.Numbered(title, n)
 }
 
 func cutWord(s string, belongs func(rune) bool) (word, rest string) {

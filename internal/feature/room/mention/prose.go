@@ -5,7 +5,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
 
 // prose returns a text without the parts in which an "@" mentions nobody: code, quoted lines,
@@ -102,7 +102,7 @@ func codeSpanLength(text string) int {
 
 func isURLRune(r rune) bool {
 	if r >= utf8.RuneSelf {
-		return roomstate.IsNameRune(r)
+		return roster.IsNameRune(r)
 	}
 	return !unicode.IsSpace(r) && !strings.ContainsRune("<>\"`", r)
 }

@@ -2,50 +2,14 @@ package roomstate
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"golang.org/x/text/width"
 
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/text/lookalike"
 )
-
-// MaxNameLength limits the code points of a name.
-const MaxNameLength = 32
-
-// Everybody is the name that mentions all members.
-const Everybody = "all"
-
-// Fold returns the form in which names are stored and compared.
-func Fold(name string) string { return store.NormalName(strings.ToLower(name)) }
-
-// IsWordRune reports whether a name can start with a character.
-func IsWordRune(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }
-
-// IsNameRune reports whether the name of a room or a member can contain a character.
-func IsNameRune(r rune) bool {
-	invisible := unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
-	return !invisible && (IsWordRune(r) || unicode.IsMark(r) || r == '-' || r == '_')
-}
-
-// IsName reports whether s can name a room or a member. It allows no "/", "+", "@" or ".",
-// so that team/bob+backend and a mention at the end of a sentence have one reading.
-func IsName(s string) bool {
-	first, _ := utf8.DecodeRuneInString(s)
-	return IsWordRune(first) && utf8.RuneCountInString(s) <= MaxNameLength && !strings.ContainsFunc(s, func(r rune) bool { return !IsNameRune(r) })
-}
-
-// Numbered returns name for n = 1, and otherwise name with the suffix -n.
-func Numbered(name string, n int) string {
-	if n == 1 {
-		return name
-	}
-	stem, suffix := []rune(name), "-"+strconv.Itoa(n)
-	return string(stem[:min(len(stem), MaxNameLength-len(suffix))]) + suffix
-}
 
 // FoldForMatch folds case and width.
 func FoldForMatch(s string) string {

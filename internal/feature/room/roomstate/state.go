@@ -4,9 +4,9 @@ package roomstate
 
 import (
 	"cmp"
-	"errors"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/proto/roster"
 )
 
 // State says whether this identity belongs to a room.
@@ -14,9 +14,9 @@ type State string
 
 // The states of a [Room].
 const (
-	Joined  State = "member"
-	Left    State = "left"
-	Removed State = "removed"
+	Joined  = State(roster.Joined)
+	Left    = State(roster.Left)
+	Removed = State(roster.Removed)
 	// Unknown is a room of which this identity has only received posts.
 	Unknown State = "unknown"
 )
@@ -71,7 +71,7 @@ func (r Room) Has(aceID string) bool {
 }
 
 // ErrNotMember is the cause of the error of [Room.CheckJoined].
-var ErrNotMember = errors.New("you are no longer a member")
+var ErrNotMember = roster.ErrNotMember
 
 // CheckJoined fails unless this identity belongs to the room. Code: not_permitted.
 func (r Room) CheckJoined() error {
