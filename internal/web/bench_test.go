@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/mailbox/mailboxtest"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // largeMailbox returns a browser of an identity with about n messages, and the paths of its
@@ -69,7 +70,7 @@ func (b *browser) cost(path string) time.Duration {
 // 1,000. Run it with -benchtime 40x.
 func BenchmarkPages(b *testing.B) {
 	small, smallPaths := largeMailbox(b, 1000)
-	large, largePaths := largeMailbox(b, 100_000)
+	large, largePaths := largeMailbox(b, testsize.Bench(100_000, 1000))
 	median := func(costs []time.Duration) float64 {
 		slices.Sort(costs)
 		return costs[len(costs)/2].Seconds() * 1000

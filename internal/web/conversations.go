@@ -25,7 +25,7 @@ func (r *request) showConversations() error {
 			kind.add(` <bdi class="muted">#{}</bdi>`, fmt.Sprintf("%.24s", c.Key.ThreadID))
 		}
 		if c.Last.IsPost() || c.Last.Outgoing {
-			from.add(`{}: `, r.author(c.Last))
+			from.add(`{}: `, author(c.Last))
 		}
 		rows.add(`<li><a href="{}#new"><span class="row"><span>{}{}</span>{} {}</span><span class="preview">{}{}</span></a></li>`,
 			r.transcriptURL(c.Key), name(c.Peer.Name()), kind, badge(c.Unread, "new"), r.time(c.Last.ShownAt()), from, preview(c.Last))

@@ -144,11 +144,7 @@ func (r *request) heldFacts(out core.Outgoing, m mailbox.Message) (b fragment, e
 	if err != nil {
 		return b, err
 	}
-	agent, err := r.s.Agents().AuthorOf(ctx, m.MessageID)
-	if err != nil {
-		return b, err
-	}
-	b.field("Author", build(`{}, {}`, writer(review.Sender, agent), r.time(m.At)))
+	b.field("Author", build(`{}, {}`, writer(review.Sender, m), r.time(m.At)))
 	b.field("Reason", holdReason(held))
 	if !m.IsPost() && !m.Peer.Own { // the thread between own agents only repeats the recipient
 		b.field("Thread", quote(m.ThreadID))
@@ -156,16 +152,18 @@ func (r *request) heldFacts(out core.Outgoing, m mailbox.Message) (b fragment, e
 	if terms, ok, err := sender.AnsweredTerms(ctx, out); ok && err == nil { // the approval reports a thread that has moved on
 		b.field("Answers", quote(terms.String()))
 	} else if first, ok := r.answered(m); ok {
-		b.field("Answers", build(`{}: {}`, r.author(first), preview(first)))
+		b.field("Answers", build(`{}: {}`, author(first), preview(first)))
 	}
 	b.field("Context", build(`<a href="{}">Read the conversation</a>`, r.transcriptURL(m.Key())))
 	return b, nil
 }
 
-func writer(sender policy.Sender, agent string) fragment {
+func writer(sender policy.Sender, m mailbox.Message) fragment {
 	switch {
-	case agent != "":
-		return build(`your agent {}`, name(agent))
+	case m.Writer.Agent != "":
+		return build(`your agent {}`, name(m.Writer.String()))
+	case m.Writer.Token != "":
+		return build(`your token {}`, name(m.Writer.Token))
 	case sender == policy.Owner:
 		return build(`you`)
 	case sender == "":

@@ -84,20 +84,19 @@ func preview(m mailbox.Message) fragment {
 	return build(`<q dir="auto">{}</q>`, termtext.Line(string(start)))
 }
 
-func (r *request) author(m mailbox.Message) fragment {
-	if !m.Outgoing {
-		return name(m.AuthorName())
+// author names who wrote a message. What a program wrote never appears as the owner's words.
+func author(m mailbox.Message) fragment {
+	switch w := m.Writer; {
+	case w.Agent != "":
+		return build(`Your agent {}`, name(w.String()))
+	case w.Token != "":
+		return build(`Your token {}`, name(w.Token))
+	case w.Program:
+		return build(`Your agent or handler`)
+	case m.Outgoing:
+		return build(`You`)
 	}
-	if agent := r.agentOf(m); agent != "" {
-		return build(`Your agent {}`, name(agent))
-	}
-	return build(`You`)
-}
-
-// agentOf returns the name of the agent that wrote an outgoing message, or "".
-func (r *request) agentOf(m mailbox.Message) string {
-	agent, _ := r.s.Agents().AuthorOf(r.Context(), m.MessageID) // the message is readable without it
-	return agent
+	return name(m.AuthorName())
 }
 
 // needsApproval reports whether Waiting offers to approve m. A hold whose approval period has

@@ -20,7 +20,7 @@ func (r *request) openQuestion(t transcript) (mailbox.Message, bool) {
 		m := e.message
 		switch {
 		case !e.event.isEmpty():
-		case t.newer, m.Peer.Own, r.now-m.At > questionSeconds, m.Outgoing && r.agentOf(m) == "":
+		case t.newer, m.Peer.Own, r.now-m.At > questionSeconds, m.Outgoing && !m.Writer.Program:
 			return m, false
 		case m.Outgoing:
 			answered[m.InReplyTo] = true
@@ -55,7 +55,7 @@ func (r *request) questionChoice(k mailbox.Key, t transcript) (b fragment) {
 	}
 	if ok {
 		b.add(`<label class="choice"><input type="checkbox" name="question" value="{}/{}" checked><span>Send as the answer to {}: {}</span></label>`,
-			m.MessageID, m.Peer.ID, r.author(m), preview(m))
+			m.MessageID, m.Peer.ID, author(m), preview(m))
 	}
 	return live("question", b)
 }

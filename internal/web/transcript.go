@@ -255,17 +255,17 @@ func (r *request) isOwnVisit() bool {
 }
 
 func (r *request) message(m mailbox.Message) (b fragment) {
-	b.add(`<article class="message{}"><div class="row"><span>{}`, when(m.Outgoing, " own"), r.author(m))
+	b.add(`<article class="message{}"><div class="row"><span>{}`, when(m.Outgoing, " own"), author(m))
 	if m.Peer.Own {
 		b.add(` to {}`, name(m.RecipientName()))
 	}
 	b.add(` {}</span>`, r.time(m.ShownAt()))
 	if !m.Outgoing {
-		b.add(`<a href="{}#write">Answer<span class="spoken"> {}</span></a>`, r.transcriptURL(m.Key(), "answers", m.MessageID, "from", m.Peer.ID), r.author(m))
+		b.add(`<a href="{}#write">Answer<span class="spoken"> {}</span></a>`, r.transcriptURL(m.Key(), "answers", m.MessageID, "from", m.Peer.ID), author(m))
 	}
 	b.add(`</div>`)
 	if first, ok := r.answered(m); ok {
-		b.add(`<p class="muted">Answers {}: {}</p>`, r.author(first), preview(first))
+		b.add(`<p class="muted">Answers {}: {}</p>`, author(first), preview(first))
 	}
 	b.add(`{}`, r.content(m, foldedQuote))
 	if r.needsApproval(m) {

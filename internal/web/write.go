@@ -46,7 +46,7 @@ func (r *request) composer(k mailbox.Key, t transcript) (b fragment, err error) 
 		b.warn(errGone.Error())
 	}
 	if m.MessageID != "" {
-		b.add(`<p>Answers {}: {} <a href="{}#write">Cancel</a></p>`, r.author(m), preview(m), r.transcriptURL(k))
+		b.add(`<p>Answers {}: {} <a href="{}#write">Cancel</a></p>`, author(m), preview(m), r.transcriptURL(k))
 	} else {
 		b.add(`{}`, r.questionChoice(k, t))
 	}
