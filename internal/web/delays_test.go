@@ -5,8 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/apptest"
 	"github.com/ace-toolkit/ace/internal/app/receiver"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/send"
 )
 
@@ -30,6 +32,22 @@ func TestLatePostStaysUnreadUntilItIsShown(t *testing.T) {
 	page := b.open("/conversations").expect(http.StatusOK, " 1 new").follow("team").lacks("delayed")
 	page.follow("Read 1 older post that arrived late").expect(http.StatusOK, "New messages", "delayed")
 	b.open("/conversations").lacks(" new").follow("team").lacks("arrived late")
+}
+
+func TestRoomNamesTheDaysOfAnAbsence(t *testing.T) {
+	t.Parallel()
+	alice := apptest.Team(t, "alice", "bob")[0]
+	now := alice.Now()
+	alice.App().Options.Now = func() int64 { return now }
+	alice.Restart("")
+	in, err := rooms.Of(alice.Session).Find(t.Context(), "team")
+	apptest.Must(t, err)
+	apptest.Must(t, alice.Endpoint().Store().Update(t.Context(), func(tx *store.Tx) error {
+		_, err := tx.SetOnline(now)
+		return err
+	}))
+	now += 40 * 86400
+	signedIn(t, alice, "").open("/with/room/"+in.ID).expect(http.StatusOK, "You were away.", "may still come")
 }
 
 func TestMenuWarnsWhileARelayIsUnreachable(t *testing.T) {

@@ -27,6 +27,7 @@ type transcript struct {
 	older, newer bool
 	audience     fragment     // who gets a new message
 	obstacle     string       // why a new message would not arrive, or ""
+	absence      string       // the days from which posts may still come, unless an entry names them
 	unread       rooms.Unread // only on the newest page of a room
 	markSeen     func() error // nil if there is nothing to mark
 }
@@ -82,7 +83,7 @@ func (r *request) readTimeline(in room.Room) (t transcript, err error) {
 	} else if err != nil {
 		return t, err
 	}
-	t.older, t.newer = p.Older, p.Newer
+	t.older, t.newer, t.absence = p.Older, p.Newer, service.AbsenceBeside(ctx, in, p)
 	for _, e := range p.Entries {
 		t.entries = append(t.entries, entry{cursor: string(e.Cursor), message: e.Post, event: r.event(e)})
 	}
@@ -202,6 +203,9 @@ func (r *request) renderTranscript(k mailbox.Key, failure error) (err error) {
 		var entries fragment
 		if err := r.addEntries(&entries, k, t); err != nil {
 			return err
+		}
+		if t.absence != "" {
+			entries.add(`{}`, keyed("absence", build(`<p class="event">{}</p>`, t.absence)))
 		}
 		b.add(`<div id="entries" role="log" aria-label="Messages" data-live data-version="{}"{}>{}</div>`, version(entries), when(t.older, ` data-older`), entries)
 	}
