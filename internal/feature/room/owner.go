@@ -83,7 +83,7 @@ func (r Rooms) Create(ctx context.Context, name, ownName, relay string) (room Ro
 func (tx txn) addMembers(s *roster.State, joiners roster.Admit) error {
 	named := slices.Clone(s.Members)
 	for i, m := range joiners {
-		joiners[i].Name = distinctName(named, m.ACEID, m.Name)
+		joiners[i].Name, joiners[i].JoinedAt = distinctName(named, m.ACEID, m.Name), roster.Time(tx.posts().RelayNow())
 		named = append(named, joiners[i])
 		if err := tx.dropInvitation(s.Room, m.ACEID, true); err != nil {
 			return err

@@ -60,7 +60,10 @@ func (tx txn) onSync(from string, body syncBody) error {
 	if err != nil {
 		return err
 	}
-	return tx.saveReceived(&before, &after, from, c)
+	if err := tx.saveReceived(&before, &after, from, c); err != nil || !body.Asks || after.Status != roster.Joined || !after.Members.Has(from) {
+		return err
+	}
+	return tx.posts().OnAsks(body.Room, from)
 }
 
 // saveReceived stores the state after a message that may have a roster.

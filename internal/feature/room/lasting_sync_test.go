@@ -1,0 +1,56 @@
+package room_test
+
+import "testing"
+
+func TestARestoredMemberGetsTheWithdrawalsAgain(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	first, second := bob.post("first"), bob.post("second")
+	settle(team...)
+	restore, restoreAgain := cat.backup(), cat.backup()
+	bob.withdraw(first, bob)
+	ann.withdraw(second, bob)
+	settle(team...)
+	restore()
+	cat.wantPosts("first", "second")
+	settle(cat, ann, bob)
+	cat.wantHistory("withdrawn by bob", "withdrawn by ann")
+
+	// A second request is answered a day after the first.
+	restoreAgain()
+	settle(cat, ann, bob)
+	cat.wantPosts("first", "second")
+	w.now.Add(day)
+	w.meet(ann, bob, cat)
+	cat.wantPosts()
+}
+
+func TestAWrongClockDoesNotChangeWhatANewcomerGets(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ owner, author int64 }{
+		"fast author": {author: 120}, "slow author": {author: -120}, "slow owner": {owner: -120},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, 1)
+			team := w.team("ann", "bob")
+			ann, bob, dan := team[0], team[1], w.add("dan")
+			w.now.Add(300)
+			for u, offset := range map[*user]int64{ann: c.owner, bob: c.author} {
+				w.must(u.Close())
+				u.config.Clock = func() int64 { return w.now.Load() + offset }
+				u.open()
+			}
+			bob.post("before")
+			w.now.Add(5)
+			dan.join(ann.link(1))
+			ann.pull()
+			w.now.Add(5)
+			bob.post("after")
+			settle(dan, ann, bob)
+			dan.wantPosts("after")
+		})
+	}
+}
