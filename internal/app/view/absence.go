@@ -10,7 +10,7 @@ import (
 // AbsenceNotice tells a reader that messages and posts may be missing.
 func AbsenceNotice(a store.Absence) string {
 	if a.Restored {
-		return fmt.Sprintf("This identity was restored from a backup, so messages and posts %s may be missing. Those that had not been delivered may still come.", days(a))
+		return fmt.Sprintf("Your data comes from a backup, so messages and posts %s may be missing. Those that had not been delivered may still come.", days(a))
 	}
 	return fmt.Sprintf("You were away for more than a week, so messages and posts %s may be missing. They may still come when their senders next run ace; "+
 		"a private message that has expired must be sent again.", days(a))

@@ -163,5 +163,13 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	if st.Answered && !st.Unclear {
 		answer.Registered = &st.Registered
 	}
-	return a.Print(answer)
+	absence, told := s.AbsenceNotice(ctx, "status "+string(a.Audience()))
+	if absence == "" || st.ClockRefused { // a clock that is ahead looks like an absence
+		return a.Print(answer)
+	}
+	answer.Warnings = append(answer.Warnings, absence)
+	if err = a.Print(answer); err == nil {
+		told()
+	}
+	return err
 }

@@ -186,6 +186,8 @@ func TestReaderIsToldOfAnAbsence(t *testing.T) {
 
 	eve.on(20)
 	days := " to " + time.Unix(eve.IO("").Now(), 0).Format(time.DateOnly)
+	wantCount(t, "the first status", eve.must("status"), notice, 1)
+	wantCount(t, "the second status", eve.must("status"), notice, 0)
 	eve.must("pull", "--quiet") // as from cron
 	eve.on(20, eve, eve)
 	eve.wasTold(notice, 1)
@@ -206,7 +208,7 @@ func TestReaderIsToldOfARestore(t *testing.T) {
 	members := newWorld(t).team("ann", "bob")
 	moved := members[1].move()
 	moved.on(0, moved, moved)
-	moved.wasTold("restored from a backup, so messages and posts", 1)
+	moved.wasTold("comes from a backup, so messages and posts", 1)
 	moved.wasTold("another machine", 0)
 	wantCount(t, "the timeline", moved.must("room", "read", "team", "--all"), "You restored a backup", 1)
 }
