@@ -65,7 +65,7 @@ func checkNextRoot(path string, log *kel.State, seed *suite.Seed) error {
 	key := publicKey(seed)
 	for _, e := range log.Events() {
 		if e.Type != kel.Delegation && bytes.Equal(e.Key, key) {
-			return fault.New(fault.IdentityUnavailable, "%s was already used (at seq %d): use the newest recovery key", path, e.Seq)
+			return fault.New(fault.IdentityUnavailable, "%s was already used (for key change %d): use the newest recovery key", path, e.Seq)
 		}
 	}
 	return fault.New(fault.IdentityUnavailable, "%s is not the current recovery key of this identity", path)

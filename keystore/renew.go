@@ -195,7 +195,7 @@ func (s *Store) renew(r Renewal, now int64, sign func(*kel.State, *newKeys, *cha
 		return nil, err
 	}
 	if log.LastHash() != r.After {
-		return nil, fault.Wrap(fault.LockBusy, fmt.Errorf("%w: the log now ends at seq %d", ErrLogChanged, log.Seq()))
+		return nil, fault.Wrap(fault.LockBusy, fmt.Errorf("%w: the newest key change is now number %d", ErrLogChanged, log.Seq()))
 	}
 	vault, err := s.nextVault(r, log)
 	if err != nil {

@@ -142,7 +142,7 @@ func refuseDuplicate(parent, source string, arriving *kel.State, now int64) erro
 			return fault.New(fault.InvalidArgument, "the identity in the %s already exists as %s: two copies could sign conflicting key events", source, e.Name())
 		}
 		if !extends(arriving, log) {
-			return fault.New(fault.KELConflict, "the identity %s, which was destroyed, had signed events that the %s lacks (up to seq %d)", e.Name(), source, log.Seq())
+			return fault.New(fault.KELConflict, "the identity %s, which was destroyed, had key changes that the %s lacks (up to number %d)", e.Name(), source, log.Seq())
 		}
 	}
 	return nil

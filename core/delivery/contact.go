@@ -339,7 +339,7 @@ func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Con
 	found, lookupErr := n.Lookup(ctx, from, now)
 	if lookupErr != nil {
 		if source, unread := descriptor.DecodeStored(c.Source.Canonical()); unread == nil && source.ExpiresAt <= now {
-			err = fmt.Errorf("the request is still held, but its descriptor has expired and the lookup of a current one failed: %w", lookupErr)
+			err = fmt.Errorf("the request is still held, but the requester's public keys have expired and the lookup of current ones failed: %w", lookupErr)
 		}
 		return row, err
 	}

@@ -191,7 +191,7 @@ func (n *Node) needOwnAgent(ctx context.Context, now int64) (agent *descriptor.P
 		return err
 	})
 	if err == nil && agent == nil {
-		err = fault.New(fault.IdentityUnavailable, "this identity has no valid descriptor: publish first")
+		err = fault.New(fault.IdentityUnavailable, "this identity has no valid entry at a relay: publish first")
 	}
 	return agent, err
 }

@@ -1,20 +1,26 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
+	"github.com/ace-toolkit/ace/keystore"
 )
 
 // CommandLine returns an ace command for a hint. It uses the data folder and
 // configuration of this App, and acts as the named identity unless name is "". It omits
-// a flag whose variable has the same value.
+// a flag whose variable has the same value, and a name that the owner has never had to know.
 func (a *App) CommandLine(name, args string) string {
+	if name == view.UnnamedIdentity && a.Options.Identity == "" && a.isOnlyIdentity(name) {
+		name = ""
+	}
 	line := "ace"
 	for _, flag := range [...]struct{ name, value, variable string }{
 		{"home", a.Options.Home, "ACE_HOME"}, {"config", a.Options.ConfigFile, "ACE_CONFIG"}, {"as", name, ""},
@@ -24,6 +30,12 @@ func (a *App) CommandLine(name, args string) string {
 		}
 	}
 	return line + " " + args
+}
+
+// isOnlyIdentity reports whether no other identity exists or is configured as the default.
+func (a *App) isOnlyIdentity(name string) bool {
+	names, err := keystore.List(a.IdentitiesDir())
+	return err == nil && slices.Equal(names, []string{name}) && cmp.Or(a.Config().DefaultIdentity, name) == name
 }
 
 // LostStoreHint names the commands that restore an identity's store or set it aside.

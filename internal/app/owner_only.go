@@ -71,5 +71,5 @@ func (a *App) CheckPublic(id *Identity, before config.Settings) error {
 	if found.Kind == "" || text(id.Settings) == text(before) {
 		return nil
 	}
-	return apperr.Hintf(fault.New(fault.NotPermitted, "the card or descriptor would publish %s", found.Kind), "nothing was changed; leave the secret out")
+	return apperr.Hintf(fault.New(fault.NotPermitted, "your public entry at the relay would publish %s", found.Kind), "nothing was changed; leave the secret out")
 }

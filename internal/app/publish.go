@@ -15,7 +15,7 @@ import (
 func (s *Session) Publish(ctx context.Context, o core.PublishOptions) (core.Published, error) {
 	p, err := s.publish(ctx, o)
 	if p.Missed != nil {
-		s.app.Warn("not every relay was updated, and upkeep tries again: %v", p.Missed)
+		s.app.Warn("not every relay was updated, and ace tries again by itself: %v", p.Missed)
 	}
 	return p, err
 }
@@ -50,7 +50,7 @@ func (a *App) publishIfLost(ctx context.Context, s *Session) error {
 	if _, err := s.Publish(ctx, core.PublishOptions{Unasked: true}); err != nil {
 		return err
 	}
-	a.Warn("some packets were encrypted to a prekey that this store does not have; a new prekey is published, and the senders will retry")
+	a.Warn("some messages were encrypted to a key that this machine does not have; a new key is published, and the senders will retry")
 	return nil
 }
 

@@ -51,7 +51,7 @@ func (s *Session) Pull(ctx context.Context, most int, on func(core.Event)) (r Pu
 		return r, pullEnded(ctx, err)
 	}
 	if r.Stopped != "" {
-		return r, apperr.Hintf(fault.New(r.Stopped, "a packet could not be processed and remains at the relay"), "check the store and the keys with ace doctor")
+		return r, apperr.Hintf(fault.New(r.Stopped, "a message could not be processed and remains at the relay"), "check the store and the keys with ace doctor")
 	}
 	r.Relayed += relayed
 	return r, nil

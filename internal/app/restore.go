@@ -31,7 +31,7 @@ func (a *App) settleRestored(ctx context.Context, s *Session, unasked bool) erro
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
-	found, err := s.Endpoint().CompareLog(ctx)
+	_, err = s.Endpoint().CompareLog(ctx)
 	if err == nil {
 		// The relay checks a registration against its log even after the descriptor has
 		// expired (07#registration).
@@ -50,7 +50,6 @@ func (a *App) settleRestored(ctx context.Context, s *Session, unasked bool) erro
 	if err := s.Identity().Store.ConfirmRestored(); err != nil {
 		return err
 	}
-	a.Say("%s was restored from a backup of %s; its relay's log: %s; a new descriptor is published",
-		s.Identity().Name, view.UTC(backupAt), found)
+	a.Say("%s was restored from a backup of %s, and new messages now come to this machine", view.Identity(s.Identity().Name), view.UTC(backupAt))
 	return nil
 }

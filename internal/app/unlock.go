@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/sys/unlock"
 	"github.com/ace-toolkit/ace/keystore"
 )
@@ -139,11 +140,11 @@ func (a *App) StayUnlocked(id *Identity, pass []byte) {
 	effect, err := a.keepKey(id, pass)
 	switch {
 	case err != nil:
-		a.Warn("%s cannot stay unlocked: %v", id.Name, err)
+		a.Warn("%s cannot stay unlocked: %v", view.Identity(id.Name), err)
 	case effect.EndsAtLogout:
-		a.Say("%s is unlocked until you log out or run ace lock; after the next login, run ace unlock", id.Name)
+		a.Say("%s is unlocked until you log out or run ace lock; after the next login, run ace unlock", view.Identity(id.Name))
 	default:
-		a.Say("%s is unlocked until you reboot or run ace lock; after a reboot, run ace unlock", id.Name)
+		a.Say("%s is unlocked until you reboot or run ace lock; after a reboot, run ace unlock", view.Identity(id.Name))
 	}
 }
 

@@ -66,10 +66,10 @@ func (s *Session) fetchReceipts(ctx context.Context, pull puller) error {
 	}
 	r, err := pull(s.Endpoint(), ctx, 0, nil)
 	if r.Delivered > 0 {
-		s.app.Say("upkeep fetched %s; see ace inbox --unhandled", view.Count(r.Delivered, "message"))
+		s.app.Say("fetched %s meanwhile; see ace inbox", view.Count(r.Delivered, "message"))
 	}
 	if r.ContactRequests > 0 {
-		s.app.Say("upkeep fetched %s; see ace contact requests", view.Count(r.ContactRequests, "contact request"))
+		s.app.Say("fetched %s meanwhile; see ace contact requests", view.Count(r.ContactRequests, "contact request"))
 	}
 	if errors.Is(err, fault.LockBusy) {
 		return nil
@@ -246,7 +246,7 @@ func (s *Session) handleOverdue(ctx context.Context, claim core.UpkeepClaim, fai
 	if timedOut {
 		cause = s.Relay() + " did not respond in time"
 	}
-	s.app.Warn("upkeep is overdue by %s: %s. After 7 days without it, peers cannot reach you. To try again, run %s",
+	s.app.Warn("the renewal of your entry at the relay is overdue by %s: %s. After 7 days without it, peers cannot reach you. To try again, run %s",
 		view.Count(age/86400, "day"), cause, s.app.CommandLine(s.Identity().Name, "maintain"))
 }
 

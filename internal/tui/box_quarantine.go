@@ -16,7 +16,7 @@ import (
 func quarantineBox() *box {
 	return &box{
 		name: "Quarantine", list: listQuarantine,
-		empty: "Nothing is in quarantine.\nMessages that your policy withholds and packets that failed appear here.",
+		empty: "Nothing is in quarantine.\nMessages that your policy withholds and those that could not be processed appear here.",
 		count: func(t mailbox.Counts) int { return t.Quarantine }, urgent: true,
 	}
 }
@@ -90,13 +90,13 @@ type failedPacket struct{ core.Quarantined }
 func (p failedPacket) id() string { return fmt.Sprint("packet/", p.ID) }
 
 func (p failedPacket) row() row {
-	return row{title: fmt.Sprint("Packet ", p.ID), at: p.At, preview: draw.Text(theme.Muted, p.Code), state: draw.Text(theme.Bad, "✗ failed")}
+	return row{title: fmt.Sprint("Unprocessed ", p.ID), at: p.At, preview: draw.Text(theme.Muted, p.Code), state: draw.Text(theme.Bad, "✗ failed")}
 }
 
 func (p failedPacket) doc(now time.Time) *draw.Doc {
-	text := "! This packet could not be processed. It is still encrypted and cannot be released."
+	text := "! This message could not be processed. It is still encrypted and cannot be released."
 	if p.Unreceipted {
-		text = "! This packet was processed, but its receipt could not be sent."
+		text = "! This message was processed, but its receipt could not be sent."
 	}
 	claims := new(draw.Doc).Field("From", theme.Claim, p.From).Field("Message", theme.Claim, p.MessageID)
 	return draw.Paragraph(theme.Warn, text).Gap().

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/text/keymap"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
@@ -75,7 +76,9 @@ func (l *linear) announce() {
 	for _, line := range l.takeFailures() {
 		l.print(line)
 	}
-	l.update("identity", "Identity: "+l.name+".")
+	if l.name != view.UnnamedIdentity {
+		l.update("identity", "Identity: "+l.name+".")
+	}
 	if state := l.link; state.state != connecting { // retries would repeat it
 		l.update("link", "Connection: "+link{state: state.state, following: state.following, holder: state.holder}.label(l.now()).Spoken()+".")
 		var warnings []string

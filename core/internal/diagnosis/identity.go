@@ -53,16 +53,16 @@ func (r *Report) checkLogLength(log *kel.State) {
 	left := count(room.Appends(), "more event")
 	switch {
 	case room.Emergency():
-		r.add(Problem, code, "you cannot renew the signing key: the key event log has room for only %s, reserved for replacing stolen keys", left).
+		r.add(Problem, code, "you cannot renew the signing key: the history of your keys has room for only %s, reserved for replacing stolen keys", left).
 			advise("ace identity recover frees the room used under the current root; otherwise create a new identity", "")
 	case !room.Routine():
-		r.add(Warning, code, "the key event log has room for only %s, too few for a routine rotation", left).
+		r.add(Warning, code, "the history of your keys has room for only %s, too few for a routine rotation", left).
 			advise("rotate only in an emergency, and use long-lived signing keys", "identity delegate --not-after 366d")
 	default:
-		r.add(OK, code, "the key event log has %s and room for %s", count(events, "event"), left)
+		r.add(OK, code, "the history of your keys has %s and room for %s", count(events, "event"), left)
 	}
 	if events > wire.MaxStrangerKELEvents {
-		r.add(Notice, "kel_strangers", "the key event log has %d events, and strangers refuse contact requests from logs with more than %d", events, wire.MaxStrangerKELEvents).
+		r.add(Notice, "kel_strangers", "the history of your keys has %d events, and strangers refuse contact requests if it has more than %d", events, wire.MaxStrangerKELEvents).
 			advise("ask new peers to run ace contact invite, then import their file with ace contact import", "")
 	}
 }
@@ -114,7 +114,7 @@ func (x *exam) checkMove(*store.Tx) error {
 		if x.isOldAddress(relay) {
 			continue
 		}
-		x.add(Notice, "former_relay", "the last fetch from your former relay %s failed, and packets may be waiting there", relay).
+		x.add(Notice, "former_relay", "the last fetch from your former relay %s failed, and messages may be waiting there", relay).
 			advise("if it is running again, fetch them", move)
 	}
 	return nil

@@ -117,7 +117,7 @@ func CompareLog(ctx context.Context, client *relayclient.Client, relay string, l
 	case own.Log.LastHash() == log.LastHash():
 		return LogSame, nil
 	case outcome == kel.Unchanged:
-		return "", fault.New(fault.KELConflict, "the relay has key events for %s up to seq %d, but the local log ends at seq %d", log.ACEID(), own.Log.Seq(), log.Seq())
+		return "", fault.New(fault.KELConflict, "the relay has key changes of %s up to number %d, but this machine only up to number %d", log.ACEID(), own.Log.Seq(), log.Seq())
 	}
 	return LogBehind, nil
 }

@@ -19,7 +19,7 @@ func (s *Service) Block(ctx context.Context, peer string) (core.BlockDecision, e
 	erased, err := s.custody.Erase(context.WithoutCancel(ctx), custody.Selection{Depositor: decision.ACEID})
 	switch {
 	case err != nil:
-		s.app.Warn("could not erase the peer's packets in custody: %v; to try again, run ace custody erase --depositor %s", err, decision.ACEID)
+		s.app.Warn("could not erase the peer's messages in custody: %v; to try again, run ace custody erase --depositor %s", err, decision.ACEID)
 	case erased.Entries > 0:
 		s.app.Say("erased %s that the peer had left in custody", view.Count(erased.Entries, "packet"))
 	}

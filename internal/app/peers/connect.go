@@ -46,7 +46,7 @@ func (s *Service) Connect(ctx context.Context, r ConnectRequest) (core.Contact, 
 	}
 	events := len(s.Keys().Identity.State().Events())
 	if c.State == string(admission.Pending) && c.HeldPermit <= s.Now() && events > wire.MaxStrangerKELEvents {
-		s.app.Warn("your key event log has %d events, but peers accept at most %d from a stranger; unless this peer has already admitted you, it will drop the request and you need an invitation", events, wire.MaxStrangerKELEvents)
+		s.app.Warn("the history of your keys has %d entries, but peers accept at most %d from a stranger; unless this peer has already admitted you, it will drop the request and you need an invitation", events, wire.MaxStrangerKELEvents)
 	}
 	return c, nil
 }

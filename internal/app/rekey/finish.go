@@ -85,10 +85,10 @@ func (c *Change) nextSteps(withoutPermit int) []string {
 		}
 		// A receiver refreshes its pin only for a greater seq
 		// (06#receive-pipeline step 3).
-		all = append(all, fmt.Sprintf("a peer that pinned a dropped key of seq %d or later ignores you until it runs ace lookup or its copy of your descriptor expires; after that, give it a permit: %s", last, c.ace(again)))
+		all = append(all, fmt.Sprintf("a peer that knows a dropped key, from key change %d or later, ignores you for up to a week, or until it runs ace lookup; after that, give it a permit: %s", last, c.ace(again)))
 	}
 	if withoutPermit > 0 {
-		all = append(all, fmt.Sprintf("issue new permits to %s (the next upkeep of ace send, pull or listen does this too): %s", view.Count(withoutPermit, "contact"), c.ace("maintain")))
+		all = append(all, fmt.Sprintf("issue new permits to %s (ace send, pull or listen does this too): %s", view.Count(withoutPermit, "contact"), c.ace("maintain")))
 	}
 	return all
 }

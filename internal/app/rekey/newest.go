@@ -74,7 +74,7 @@ const (
 // conflicts with it. outcome and err are the results of [kel.Reconcile].
 // Code: kel_conflict.
 func OutdatedLog(relay string, log, served *kel.State, outcome kel.Outcome, err error) error {
-	what := fmt.Sprintf("has events up to seq %d, this copy only up to seq %d", served.Seq(), log.Seq())
+	what := fmt.Sprintf("has key changes up to number %d, this copy only up to number %d", served.Seq(), log.Seq())
 	switch {
 	case err != nil:
 		what = fmt.Sprintf("has a conflicting log: %v", err)

@@ -60,7 +60,7 @@ func (c *Change) importCard(card *descriptor.CardBundle) {
 
 func (c *Change) importDescriptor(d *descriptor.PublishedAgent) {
 	if d == nil {
-		c.omit("profiles other than text (no relay served a descriptor)", "profile install PROFILE")
+		c.omit("profiles other than text (no relay knows them)", "profile install PROFILE")
 		c.omit("settlement methods, if any", "card set --settlement METHOD")
 		c.omit("published credentials, if any", "delegation publish FILE")
 		return

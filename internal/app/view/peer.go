@@ -114,7 +114,7 @@ func (r PeerResult) Render(p *Page) {
 // Render writes the relays, the expiry and the profiles.
 func (d DescriptorResult) Render(p *Page) {
 	p.Row("relays", strings.Join(d.Relays, " "))
-	p.Row("descriptor until", p.Time(d.ExpiresAt))
+	p.Row(p.Label("descriptor until", "listed there until"), p.Time(d.ExpiresAt))
 	p.Row("profiles", ProfileNames(d.Profiles))
 	TextExt(p, d.Untrusted.Ext)
 }

@@ -65,7 +65,7 @@ func (a *Invocation) promptPassphrase(ctx context.Context, identity string) ([]b
 	if !a.CanAskPassphrase() {
 		return nil, app.NeedsPassphrase(identity)
 	}
-	return a.AskPassphrase(ctx, "Passphrase of "+identity)
+	return a.AskPassphrase(ctx, "Passphrase of "+view.Identity(identity))
 }
 
 // offerUnlock avoids the word "passphrase", which scripts wait for before they type.

@@ -1,6 +1,7 @@
 package doctorcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,9 +79,12 @@ type appliedFix struct {
 	Fix  string `json:"fix"`
 }
 
+// plainCodes replaces the codes that are terms of the protocol, on a terminal.
+var plainCodes = map[string]string{"descriptor": "relay_entry", "kel_budget": "key_history", "kel_strangers": "key_history", "next_root": "recovery_key"}
+
 func (r doctorResult) Render(p *view.Page) {
 	for _, f := range r.Findings {
-		p.Row(f.Severity, f.Code, f.Message)
+		p.Row(f.Severity, p.Label(f.Code, cmp.Or(plainCodes[f.Code], f.Code)), f.Message)
 		if f.Fix != nil {
 			p.Row("", "", "fix: "+*f.Fix)
 		}
@@ -298,5 +302,5 @@ func (c *checkup) examineIdentity(context.Context) {
 		return
 	}
 	c.id = id
-	c.ok("identity", "%s is %s.", c.name, c.log.ACEID())
+	c.ok("identity", "The ACE ID of %s is %s.", view.Identity(c.name), c.log.ACEID())
 }

@@ -60,7 +60,7 @@ func TestDoctorOfAnIdentityWithoutARelay(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewStage(t)
 	s.Must("init", "--yes", "--no-publish")
-	if f := examine(s).has("no_relay", severityWarning); f == nil || *f.Advice != "choose one: ace --as default publish --relay URL" {
+	if f := examine(s).has("no_relay", severityWarning); f == nil || *f.Advice != "choose one: ace publish --relay URL" {
 		t.Errorf("%+v", f)
 	}
 	s.Relay()

@@ -74,7 +74,7 @@ func (c *checkup) readPassphrase(ctx context.Context, source config.PassphraseSo
 	}
 	pass, err := c.Invocation.Passphrase(ctx, c.name)
 	if err == nil && pass == nil && c.Interactive() {
-		pass, err = c.AskPassphrase(ctx, "Passphrase of "+c.name)
+		pass, err = c.AskPassphrase(ctx, "Passphrase of "+view.Identity(c.name))
 	}
 	switch {
 	case err != nil:
@@ -154,6 +154,6 @@ func (c *checkup) reportKeys(s *app.Session, err error, pass []byte) {
 		c.failed(severityProblem, "keys", err)
 	default:
 		c.session = s
-		c.ok("keys", "The keys can be unlocked and match the key event log.")
+		c.ok("keys", "The keys can be unlocked and belong to this identity.")
 	}
 }

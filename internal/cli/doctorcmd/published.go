@@ -23,7 +23,7 @@ func (c *checkup) examineServed(ctx context.Context) {
 		return
 	}
 	if expires == 0 {
-		c.add(severityProblem, "served", "The relay serves no descriptor for this identity, so peers cannot look it up.").command(c.ace("publish --force"))
+		c.add(severityProblem, "served", "The relay has no entry for this identity, so peers cannot look it up.").command(c.ace("publish --force"))
 		return
 	}
 	changes, err := view.CompareDrafts(served, wanted)

@@ -119,14 +119,14 @@ func (c *checkup) examineRows(s store.Condition) {
 	case s.Unhandled >= capacity*fullShare/100:
 		c.add(severityWarning, "inbox_full", "The inbox has %d unhandled messages. Receiving stops at %d.", s.Unhandled, capacity).advise("%s", c.fullInboxAdvice())
 	default:
-		c.ok("inbox", "The inbox has %s.", view.Count(s.Unhandled, "unhandled message"))
+		c.ok("inbox", "The inbox has room for more messages.")
 	}
 	if s.Overdue > 0 {
 		c.add(severityWarning, "outbox_overdue", "The next attempt for %s is more than two hours overdue. Either ace listen and ace maintain are not running, or the peers' relays are unreachable.", messageCount(s.Overdue)).
 			command(c.ace("maintain"))
 	}
 	if s.Postponed > 0 {
-		c.add(severityWarning, "outbox_postponed", "The next attempt for %s was scheduled while the clock was ahead. The next upkeep corrects that.", messageCount(s.Postponed)).
+		c.add(severityWarning, "outbox_postponed", "The next attempt for %s was scheduled while the clock was ahead. ace maintain corrects that.", messageCount(s.Postponed)).
 			command(c.ace("maintain"))
 	}
 	if s.Ending > 0 {

@@ -120,8 +120,8 @@ type backupResult struct {
 
 func (r backupResult) Render(p *view.Page) {
 	p.Row("backup", r.Path)
-	p.Row(label(p, "of", "identity"), termtext.Line(r.Name)+" "+r.ACEID)
-	p.Row(label(p, "made", "created"), p.Time(r.CreatedAt))
+	p.Row(p.Label("of", "identity"), p.NamedID(termtext.Line(r.Name), r.ACEID))
+	p.Row(p.Label("made", "created"), p.Time(r.CreatedAt))
 	p.Row("log events", p.Number(r.KELSeq+1))
 	p.Row("keys", r.Keys)
 	if r.Messages != nil {

@@ -75,7 +75,7 @@ func (r ownCardResult) Render(p *view.Page) {
 	p.Row("profiles", view.ProfileNames(r.Profiles))
 	view.TextExt(p, r.Ext)
 	if len(r.Accept) > 0 {
-		p.Row(label(p, "accepts by itself", "auto-accepts"), strings.Join(r.Accept, " "))
+		p.Row(p.Label("accepts by itself", "auto-accepts"), strings.Join(r.Accept, " "))
 	}
 	if r.Relay == nil {
 		p.Row("published", "no")

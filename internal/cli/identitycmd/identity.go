@@ -50,14 +50,14 @@ type identityResult struct {
 }
 
 func (r identityResult) Render(p *view.Page) {
-	p.Row("name", r.Name)
+	p.IdentityRow("name", r.Name)
 	p.Row("ace id", r.ACEID)
 	p.Row("relay", view.OrDash(r.Relay))
 	p.Row("handle", view.OrDash(r.Handle))
 	p.ContactRow(r.Contact)
 	p.Row("created", p.Time(r.CreatedAt))
 	if r.KeyExpiresAt != nil {
-		p.Row(label(p, "signing key until", "key expires"), p.Time(*r.KeyExpiresAt))
+		p.Row(p.Label("signing key until", "key expires"), p.Time(*r.KeyExpiresAt))
 	}
 	p.Row("passphrase", view.YesNo(r.Encrypted))
 	if r.Dev {

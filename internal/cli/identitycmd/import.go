@@ -67,7 +67,7 @@ type importedResult struct {
 func (r importedResult) Render(p *view.Page) {
 	sentence(p, "imported %s: %s", r.Name, r.ACEID)
 	if r.NextRoot != nil {
-		sentence(p, "%s: %s", label(p, "next root", "recovery key"), *r.NextRoot)
+		sentence(p, "%s: %s", p.Label("next root", "recovery key"), *r.NextRoot)
 	}
 	switch {
 	case r.Published && r.Handle != nil:

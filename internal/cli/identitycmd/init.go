@@ -84,22 +84,32 @@ type initResult struct {
 	identityResult
 	NextRoot  *string               `json:"next_root"`
 	Published *view.PublishedResult `json:"published"`
+
+	publish string // the command that publishes the identity
+}
+
+// identityTitle names an identity at the start of a line.
+func identityTitle(p *view.Page, name string) string {
+	if shown := p.Identity(name); shown != name {
+		return shown
+	}
+	return "identity " + name
 }
 
 func (r initResult) Render(p *view.Page) {
 	if !r.Created {
-		sentence(p, "identity %s exists: %s", r.Name, r.ACEID)
+		sentence(p, "%s exists: %s", identityTitle(p, r.Name), r.ACEID)
 		return
 	}
-	sentence(p, "identity %s: %s", r.Name, r.ACEID)
+	sentence(p, "%s: %s", identityTitle(p, r.Name), r.ACEID)
 	if r.NextRoot != nil {
-		sentence(p, "%s: %s", label(p, "next root", "recovery key"), *r.NextRoot)
+		sentence(p, "%s: %s", p.Label("next root", "recovery key"), *r.NextRoot)
 	}
 	if r.Published != nil {
 		r.Published.Render(p)
 	}
 	if r.Relay == nil {
-		sentence(p, "no relay yet, so only mesh neighbours can reach it; to set one: ace --as %s publish --relay URL", r.Name)
+		sentence(p, "no relay yet, so only mesh neighbours can reach it; to set one: %s --relay URL", r.publish)
 	}
 }
 
@@ -127,7 +137,7 @@ func runInit(ctx context.Context, a *command.Invocation, o initOptions) error {
 		return err
 	}
 	defer clear(pass)
-	answer := initResult{Created: true, NextRoot: view.OrNull(nextRoot)}
+	answer := initResult{Created: true, NextRoot: view.OrNull(nextRoot), publish: a.CommandLine(id.Name, "publish")}
 	var publishErr error
 	if !o.noPublish && s.Relay != "" {
 		answer.Published, publishErr = publishNew(ctx, a, id, pass)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/config"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/sys/keyring"
 )
@@ -25,7 +26,7 @@ func newPassphrase(ctx context.Context, a *command.Invocation, name string, inKe
 			return pass, err
 		}
 	}
-	a.Warn("no passphrase: only file permissions protect the keys of %s", name)
+	a.Warn("no passphrase: only file permissions protect the keys of %s", view.Identity(name))
 	return nil, nil
 }
 
@@ -36,7 +37,7 @@ func offerToStayUnlocked(ctx context.Context, a *command.Invocation, id *app.Ide
 	if !a.Interactive() || a.Flags.Yes || !a.UnlockWouldHelp(id) {
 		return
 	}
-	answer, err := a.Ask(ctx, "Stay unlocked, so that your programs can use "+id.Name+" without asking again? (Y/n)", "")
+	answer, err := a.Ask(ctx, "Stay unlocked, so that your programs can use "+view.Identity(id.Name)+" without asking again? (Y/n)", "")
 	if answer = strings.ToLower(answer); err == nil && (answer == "" || answer == "y" || answer == "yes") {
 		a.StayUnlocked(id, pass)
 	}

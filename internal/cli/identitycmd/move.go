@@ -139,7 +139,7 @@ func runIdentityMove(ctx context.Context, a *command.Invocation, relay string, h
 	if dry {
 		return a.Print(plan)
 	}
-	question := fmt.Sprintf("Move %s to %s and tell %s?", s.Identity().Name, m.To, view.Count(m.Contacts, "contact"))
+	question := fmt.Sprintf("Move %s to %s and tell %s?", view.Identity(s.Identity().Name), m.To, view.Count(m.Contacts, "contact"))
 	if plan.Handle != nil {
 		question += " This claims the permanent handle " + *plan.Handle + "."
 	}

@@ -143,10 +143,10 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 		answer.NextRoot = &path
 	}
 	if fresh == nil {
-		a.Warn("no passphrase: only file permissions protect the keys of %s", id.Name)
+		a.Warn("no passphrase: only file permissions protect the keys of %s", view.Identity(id.Name))
 	}
 	if _, runs, _ := ownerfile.Held(id.StorePath() + app.ReceiveLock); runs && fresh != nil && !o.keyring {
-		a.Warn("a listener is running for %s; restart it with the new passphrase before the signing key changes", id.Name)
+		a.Warn("a listener is running for %s; restart it with the new passphrase before the signing key changes", view.Identity(id.Name))
 	}
 	return a.Print(answer)
 }

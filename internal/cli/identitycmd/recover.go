@@ -80,9 +80,9 @@ type rehearsalResult struct {
 
 func (r rehearsalResult) Render(p *view.Page) {
 	sentence(p, "%s is the valid recovery key of %s", r.NextRoot, r.ACEID)
-	p.Row("log", "up to seq "+p.Number(r.KELSeq), "from "+termtext.Line(strings.Join(r.Sources, ", ")))
+	p.Row(p.Label("log", "key changes"), p.Label("up to seq ", "up to number ")+p.Number(r.KELSeq), "from "+termtext.Line(strings.Join(r.Sources, ", ")))
 	for _, e := range r.Drops {
-		p.Row("a recovery would drop", "seq "+p.Number(e.Seq), e.Type)
+		eventRow(p, "a recovery would drop", e.Seq, e.Type)
 	}
 	p.Row("room left afterwards", r.Budget.String())
 	if !r.RelayChecked {

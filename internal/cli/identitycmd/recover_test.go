@@ -32,7 +32,7 @@ func TestRehearsalAsksTheHomeRelay(t *testing.T) {
 		s := clitest.BesideRelay(t)
 		s.Says(apperr.ExitOK, `"relay_checked":true`, recovering(s, "--rehearse", "--json")...)
 		otherMachine(s).Must(recovering(s, "--from-relay", "dev")...)
-		s.Says(apperr.ExitNoIdentity, "was already used (at seq 1)", recovering(s, "--rehearse")...)
+		s.Says(apperr.ExitNoIdentity, "was already used (for key change 1)", recovering(s, "--rehearse")...)
 		s.Says(apperr.ExitOK, unknown, recovering(s, "--rehearse", "--no-publish")...)
 	})
 	t.Run("relay away", func(t *testing.T) {

@@ -52,7 +52,7 @@ func renderClosedPeer(p *view.Page, c rekey.ClosedPeer) {
 		return
 	}
 	if c.Lost {
-		planRow(p, label(p, "loses you", "loses contact"), p.Peer(c.ACEID, c.Name), why+", and you have no permit from it; invite it again: ace contact invite "+c.ACEID+" -o FILE")
+		planRow(p, p.Label("loses you", "loses contact"), p.Peer(c.ACEID, c.Name), why+", and you have no permit from it; invite it again: ace contact invite "+c.ACEID+" -o FILE")
 		return
 	}
 	planRow(p, "at risk", p.Peer(c.ACEID, c.Name), why+", so with an older release it must not change its signing key at the same time")
@@ -71,7 +71,7 @@ type renewedResult struct {
 
 func (r renewedResult) Render(p *view.Page) {
 	if r.planShown && p.TTY {
-		sentence(p, "replaced the keys of %s", r.Name)
+		sentence(p, "replaced the keys of %s", p.Identity(r.Name))
 	} else {
 		planView{r.Plan}.Render(p)
 	}
@@ -91,21 +91,25 @@ func (r renewedResult) Render(p *view.Page) {
 type planView struct{ rekey.Plan }
 
 func (r planView) Render(p *view.Page) {
-	planRow(p, "identity", r.Name, r.ACEID)
+	if p.TTY {
+		p.Row("identity", p.NamedID(r.Name, r.ACEID))
+	} else {
+		planRow(p, "identity", r.Name, r.ACEID)
+	}
 	for _, e := range r.Dropped {
-		planRow(p, "drops", fmt.Sprintf("seq %d", e.Seq), eventType(p, e.Type))
+		eventRow(p, "drops", e.Seq, e.Type)
 	}
 	for _, e := range r.Events {
-		planRow(p, "appends", fmt.Sprintf("seq %d", e.Seq), eventType(p, e.Type))
+		eventRow(p, p.Label("appends", "adds"), e.Seq, e.Type)
 	}
-	p.Row(label(p, "signing key until", "new key expires"), p.Time(r.KeyExpiresAt))
+	p.Row(p.Label("signing key until", "new key expires"), p.Time(r.KeyExpiresAt))
 	if r.NextRoot != nil {
-		p.Row(label(p, "next root", "new recovery key"), *r.NextRoot)
+		p.Row(p.Label("next root", "new recovery key"), *r.NextRoot)
 	}
 	if r.NextRootDigest != nil {
-		p.Row(label(p, "offline next root", "offline recovery key"), *r.NextRootDigest)
+		p.Row(p.Label("offline next root", "offline recovery key"), *r.NextRootDigest)
 	}
-	p.Row(label(p, "room left", "room left in log"), r.Budget.String())
+	p.Row(p.Label("room left", "room for key changes"), r.Budget.String())
 	if n := wire.MaxKELEvents - r.Budget.Events; n > wire.MaxStrangerKELEvents {
 		p.Row("strangers", fmt.Sprintf("will refuse your contact requests: the log has %d events, and their limit is %d", n, wire.MaxStrangerKELEvents))
 	}
@@ -120,7 +124,7 @@ func (r planView) Render(p *view.Page) {
 		renderClosedPeer(p, peer)
 	}
 	for _, omitted := range r.NotTakenOver {
-		planRow(p, label(p, "not taken over", "not restored"), termtext.Line(omitted.What)+label(p, "", ":"), omitted.Command)
+		planRow(p, p.Label("not taken over", "not restored"), termtext.Line(omitted.What)+p.Label("", ":"), omitted.Command)
 	}
 }
 
@@ -134,12 +138,16 @@ func planRow(p *view.Page, name, first, second string) {
 	p.Row(name, first, second)
 }
 
-// eventType explains the type of a log event on a terminal.
-func eventType(p *view.Page, name string) string {
-	if name == kel.Rotation {
-		return label(p, name, name+" (root key)")
+// eventRow writes the row of a log event. A terminal gets it in plain words.
+func eventRow(p *view.Page, title string, seq int64, kind string) {
+	switch {
+	case !p.TTY:
+		p.Row(title, fmt.Sprintf("seq %d", seq), kind)
+	case kind == kel.Delegation:
+		p.Row(title, fmt.Sprintf("a signing key (key change %d)", seq))
+	default:
+		p.Row(title, fmt.Sprintf("a root key (key change %d)", seq))
 	}
-	return label(p, name, name+" (signing key)")
 }
 
 // parseEnd parses --not-after and returns Unix seconds. Dates are in UTC.

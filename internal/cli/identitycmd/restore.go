@@ -83,7 +83,7 @@ type stoppedMessage struct {
 }
 
 func (r restoredResult) Render(p *view.Page) {
-	sentence(p, "restored %s from a backup created %s: %s", r.Name, p.At(r.BackupAt), r.ACEID)
+	sentence(p, "restored %s from a backup created %s: %s", p.Identity(r.Name), p.At(r.BackupAt), r.ACEID)
 	if r.OldStore != nil {
 		sentence(p, "the previous store is kept in %s", *r.OldStore)
 	}
@@ -92,15 +92,15 @@ func (r restoredResult) Render(p *view.Page) {
 	}
 	switch r.RelayCheck {
 	case string(core.LogSame):
-		p.Line("its relay has the same log")
+		p.Line("the keys are the ones that its relay knows")
 	case string(core.LogBehind):
-		p.Line("its relay has an older log")
+		p.Line("the keys are newer than the ones that its relay knows")
 	case string(core.LogUnknown):
-		p.Line("its relay has no log for it")
+		p.Line("its relay does not know it")
 	case rekey.CheckNone:
 		p.Line("it has no relay")
 	default:
-		p.Line("its log was not compared with the relay's")
+		p.Line("the keys were not compared with the ones that its relay knows")
 	}
 	if len(r.Stopped) > 0 {
 		sentence(p, "the backup's outbox had %s, which ace does not retry automatically:", view.Count(len(r.Stopped), "unfinished message"))
@@ -110,7 +110,7 @@ func (r restoredResult) Render(p *view.Page) {
 		sentence(p, "a file, an unapproved message or a step of a deal or task needs a new message; to queue a text again: %s", r.retry)
 	}
 	if r.Pending {
-		sentence(p, "next: publish it, which is required before any key change: %s", r.publish)
+		sentence(p, "next: receive messages on this machine from now on: %s", r.publish)
 	}
 }
 

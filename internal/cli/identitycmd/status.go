@@ -22,11 +22,13 @@ func NewStatusCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status [--offline]",
 		Short: "Show whether peers can reach you, and what is waiting",
-		Long: `Show whether peers can reach you, and count unhandled messages (shown as
-unread), pending outgoing messages and contact requests.
+		Long: `Show whether peers can reach you, and count unread messages, pending outgoing
+messages and contact requests. If you have an agent or a handler, it also counts
+the messages that they have not handled. In a pipe and in JSON, "unread" is that
+second number.
 
 You are reachable if your signing key is valid, the relay confirms your
-registration, and your published descriptor has not expired. An unreachable
+registration, and your entry at the relay has not expired. An unreachable
 relay is reported as a warning; the command still succeeds.
 
 If a process is receiving, the result names it and shows its connection to each
@@ -53,7 +55,8 @@ type statusResult struct {
 	Contact             string                `json:"contact"`
 	OpenFor             view.ExpectedRequests `json:"open_for"`
 	Dev                 bool                  `json:"dev"`
-	Unread              int                   `json:"unread"`
+	Unread              int                   `json:"unread"` // not handled
+	Unseen              int                   `json:"unseen"` // in the inbox, and not opened by a person
 	OutboxPending       int                   `json:"outbox_pending"`
 	ContactRequests     int                   `json:"contact_requests"`
 	ApprovalsPending    int                   `json:"approvals_pending"`
@@ -66,12 +69,13 @@ type statusResult struct {
 
 	Rooms view.RoomList `json:"rooms,omitempty"` // and the invitations to rooms
 
-	holds []string // the messages that the owner can approve
-	keys  string   // whether ace unlock is in effect or would help, or ""
+	automatic bool     // an agent or a handler reads the mail
+	holds     []string // the messages that the owner can approve
+	keys      string   // whether ace unlock is in effect or would help, or ""
 }
 
 func (r statusResult) Render(p *view.Page) {
-	p.Row("identity", r.Name)
+	p.IdentityRow("identity", r.Name)
 	p.Row("ace id", r.ACEID)
 	if r.keys != "" {
 		p.Row("keys", termtext.Line(r.keys))
@@ -89,14 +93,17 @@ func (r statusResult) Render(p *view.Page) {
 	r.OpenFor.Render(p)
 	switch {
 	case r.DescriptorExpiresAt == nil:
-		p.Row(label(p, "descriptor", "your keys"), "not published")
+		p.Row(p.Label("descriptor", "your keys"), "not published")
 	case !p.TTY: // a person gets a warning if the renewal is overdue
 		p.Row("descriptor until", p.Time(*r.DescriptorExpiresAt))
 	}
 	if r.KeyExpiresAt != nil {
-		p.Row(label(p, "signing key until", "key expires"), p.Time(*r.KeyExpiresAt))
+		p.Row(p.Label("signing key until", "key expires"), p.Time(*r.KeyExpiresAt))
 	}
-	p.Row("unread", fmt.Sprint(r.Unread))
+	p.Row("unread", p.Label(fmt.Sprint(r.Unread), fmt.Sprint(r.Unseen)))
+	if p.TTY && r.automatic {
+		p.Row("unhandled", fmt.Sprintf("%d, which no agent or handler has finished", r.Unread))
+	}
 	p.Row("outbox pending", fmt.Sprint(r.OutboxPending))
 	p.Row("contact requests", fmt.Sprint(r.ContactRequests))
 	if r.ApprovalsPending > 0 {
@@ -136,6 +143,11 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 		KeysReplaced: st.KeysReplaced, Relays: view.NewRelayStates(st.Relays),
 		Warnings: append([]string{}, st.Warnings...),
 	}
+	counts, err := s.Mailbox().Counts(ctx)
+	if err != nil {
+		return err
+	}
+	answer.Unseen, answer.automatic = counts.Inbox.Unread, a.IO.OutTTY && s.HasAutomaticReader(ctx)
 	if answer.holds, err = news.NewReader(s).DescribeHolds(ctx); err != nil {
 		return err
 	}

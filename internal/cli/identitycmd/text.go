@@ -16,14 +16,5 @@ func sentence(p *view.Page, format string, args ...any) {
 	p.Line("%s", text)
 }
 
-// label returns the text of a cell. Scripts depend on the piped form, so it never
-// changes; a terminal can get a clearer one.
-func label(p *view.Page, piped, terminal string) string {
-	if p.TTY {
-		return terminal
-	}
-	return piped
-}
-
 // commandFor returns a command line for a hint that acts as the named identity.
 func commandFor(a *command.Invocation, name, args string) string { return a.CommandLine(name, args) }

@@ -46,7 +46,7 @@ connect fail, and ace maintain does not contact the relay.`,
 			return a.PrintJSON(unpublishPlan{"unpublish", id.Name, view.OrNull(relay)})
 		}
 		relays := strings.Join(append([]string{relay}, id.Settings.MoreRelays...), ", ")
-		if err := a.Confirm(ctx, "Unregister "+id.Name+" from "+relays+" and delete its waiting messages?"); err != nil {
+		if err := a.Confirm(ctx, "Unregister "+view.Identity(id.Name)+" from "+relays+" and delete its waiting messages?"); err != nil {
 			return err
 		}
 		answer, err := unregisterIdentity(ctx, a, id)

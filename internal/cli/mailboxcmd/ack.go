@@ -70,7 +70,7 @@ type ackResult struct {
 }
 
 func (r ackResult) Render(p *view.Page) {
-	state := "new"
+	state := p.Label("new", "unhandled")
 	if r.Handled {
 		state = "handled"
 	}

@@ -80,7 +80,8 @@ func newInboxListCmd(a *command.Invocation) *cobra.Command {
 }
 
 const inboxLong = `List received messages, newest last. The list shows what is stored; to fetch new
-messages, run ace pull or ace listen. Only --mark-read changes anything.
+messages, run ace pull or ace listen. Only --mark-read changes anything. At a
+terminal, a message is new until you have opened it, for example with ace read.
 
 Archived and trashed messages are left out unless --in selects them. --unread
 and --unhandled cover every folder, so that a script misses no message. For
@@ -174,6 +175,11 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 	if err != nil {
 		return err
 	}
+	if byPerson(a) {
+		if err := findSeen(ctx, s, f, list); err != nil {
+			return err
+		}
+	}
 	if len(list) == 0 {
 		sayLastFetched(a, s)
 	}
@@ -248,6 +254,7 @@ func follow(ctx context.Context, a *command.Invocation, s *app.Session, f mailbo
 		if err != nil {
 			return err
 		}
+		list[0].seen = byPerson(a) && !m.Unread
 		if err := a.Print(list[0]); err != nil || !o.markRead {
 			return err
 		}

@@ -23,6 +23,7 @@ type inboxEntry struct {
 	Agent     *string `json:"agent"`
 	FromAgent *string `json:"from_agent"`
 	label     agents.Label
+	seen      bool // set only for a person at a terminal
 }
 
 // handlingResult describes a handler's attempts at a message.
@@ -110,7 +111,7 @@ func withHandling(ctx context.Context, s *app.Session, messages []core.Message) 
 	list := inboxList{}
 	for i, m := range messages {
 		l := labels[mail[i]]
-		list = append(list, inboxEntry{view.NewMessageResult(m), of[[2]string{m.From, m.MessageID}], view.OrNull(l.Agent), view.OrNull(l.Author), l})
+		list = append(list, inboxEntry{view.NewMessageResult(m), of[[2]string{m.From, m.MessageID}], view.OrNull(l.Agent), view.OrNull(l.Author), l, false})
 	}
 	return list, err
 }
@@ -135,7 +136,7 @@ func (m inboxEntry) columns(p *view.Page) []string {
 		columns = append(columns, m.State)
 	}
 	mark := "new"
-	if m.Read {
+	if m.Read || m.seen {
 		mark = ""
 	}
 	return append(columns, mark, m.preview(p))

@@ -30,7 +30,10 @@ func NewReadCmd(a *command.Invocation) *cobra.Command {
 		Long: `Show received or outgoing messages. The first 8 characters of a message ID are
 enough. With several IDs, --json prints one object per line; an outgoing message
 has "to" in place of "from". Control characters in a message are shown as
-escapes such as \x1b.`,
+escapes such as \x1b.
+
+A message that you read at a terminal is no longer unread. Your agents and
+handlers still get it.`,
 		Example: `  ace read 3f2a9c1e
   ace read 3f2a9c1e --raw | jq .`,
 	}
@@ -75,8 +78,13 @@ func runRead(ctx context.Context, a *command.Invocation, ids []string, o readOpt
 		if o.raw {
 			result = rawBody{view.NewMessageResult(m)}
 		}
-		if err := a.Print(result); err != nil || !o.markRead {
+		switch err := a.Print(result); {
+		case err != nil:
 			return err
+		case !o.markRead && byPerson(a):
+			return markSeen(ctx, s, m)
+		case !o.markRead:
+			return nil
 		}
 		list, err := withHandling(ctx, s, []core.Message{m})
 		if err != nil {

@@ -176,7 +176,7 @@ func reporter(a *command.Invocation) func(app.Event) {
 		case e.Connection != nil && e.Connection.State == "reconnecting":
 			problem = "reconnecting to the relay: " + e.Connection.Reason
 		case e.Upkeep != nil && len(e.Upkeep.Failures) > 0:
-			problem = fmt.Sprintf("upkeep failed and will be retried: %v", e.Upkeep.Failures[0].Err)
+			problem = fmt.Sprintf("the routine renewal failed and will be retried: %v", e.Upkeep.Failures[0].Err)
 		case e.Connection == nil:
 			return
 		}

@@ -15,8 +15,8 @@ import (
 func NewMaintainCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "maintain",
-		Short: "Run the upkeep that keeps you reachable",
-		Long: `Run the upkeep that keeps you reachable, then exit. Upkeep does the following:
+		Short: "Renew what keeps you reachable",
+		Long: `Renew what keeps you reachable, then exit. Upkeep does the following:
 
   - fetches receipts; messages that arrive with them stay unhandled in the inbox
   - publishes your descriptor and card if they changed or expire soon

@@ -29,7 +29,7 @@ At most once an hour, it also does the work of ace maintain.
 It works beside ace tui, ace mcp and waiting commands, which may already have
 fetched the messages. Beside a running ace listen, it exits with 31.`,
 	}
-	c.Flags().IntVar(&most, "max", 0, "fetch at most `N` packets (default all)")
+	c.Flags().IntVar(&most, "max", 0, "fetch at most `N` messages and receipts (default all)")
 	return a.Leaf(c, 0, 0, []any{pullResult{}}, func(ctx context.Context, _ []string) error { return runPull(ctx, a, most) })
 }
 
@@ -81,7 +81,7 @@ func (r pullResult) Render(p *view.Page) {
 	switch {
 	case news != nil:
 	case r.FilePackets > 0:
-		news = []string{view.Count(r.FilePackets, "packet") + " about unfinished files; see ace file list"}
+		news = []string{view.Count(r.FilePackets, "update") + " about unfinished files; see ace file list"}
 	case len(r.RoomNotices) > 0, r.Absence != "": // they follow on standard error
 		news = []string{"no new messages"}
 	default:
@@ -97,11 +97,11 @@ func (r pullResult) Render(p *view.Page) {
 	if r.AskedAgain > 0 && r.OtherInstallation {
 		p.Line("this machine does not have the key to open %s; the senders were told", view.Count(r.AskedAgain, "message"))
 	} else if r.AskedAgain > 0 {
-		p.Line("asked for %s again, because this device does not have the key that was used, as after a restore; no action is needed", view.Count(r.AskedAgain, "packet"))
+		p.Line("asked for %s again, because this device does not have the key that was used, as after a restore; no action is needed", view.Count(r.AskedAgain, "message"))
 	}
 	rejected := r.Rejected - r.AskedAgain
 	if refused := rejected + r.Dropped + r.Quarantined; refused > 0 {
-		p.Line("%s not accepted: %d rejected, %d dropped, %d quarantined", view.Count(refused, "packet"), rejected, r.Dropped, r.Quarantined)
+		p.Line("%s not accepted: %d rejected, %d dropped, %d quarantined", view.Count(refused, p.Label("packet", "message")), rejected, r.Dropped, r.Quarantined)
 	}
 	if r.ReceiptsGivenUp > 0 {
 		p.Line("%s did not reach the sender's relay: ace quarantine list", view.Count(r.ReceiptsGivenUp, "receipt"))
@@ -116,7 +116,7 @@ func (r pullResult) Render(p *view.Page) {
 		p.Line("stopped early: the inbox has no room for more messages")
 	}
 	if r.Retrying {
-		p.Line("some packets need a peer's unreachable relay; run ace pull again in 30 seconds")
+		p.Line("some messages wait because a peer's relay is unreachable; run ace pull again in 30 seconds")
 	}
 }
 

@@ -54,7 +54,7 @@ func TestSendWarnsOfOverdueUpkeepAtASilentHomeRelay(t *testing.T) {
 	p.Ahead.Store(3 * day)
 	for _, cause := range []string{"did not respond in time", "the last attempt failed"} {
 		r := p.Try("send", p.Bob, "alert", "--jq", ".state")
-		if r.Status != apperr.ExitOK || r.Out != "relayed\n" || !strings.Contains(r.Err, "upkeep is overdue by 3 days") || !strings.Contains(r.Err, cause) {
+		if r.Status != apperr.ExitOK || r.Out != "relayed\n" || !strings.Contains(r.Err, "is overdue by 3 days") || !strings.Contains(r.Err, cause) {
 			t.Errorf("want %q: %+v", cause, r)
 		}
 	}

@@ -104,7 +104,7 @@ func runContactBlock(ctx context.Context, a *command.Invocation, typed string, d
 		}
 		question := fmt.Sprintf("Block %s? You will get no messages or receipts from it.", termtext.Line(typed))
 		if n := peers.Of(s).DepositsOf(ctx, peer); n > 0 {
-			question += fmt.Sprintf(" This erases %s that it has left in custody.", view.Count(n, "packet"))
+			question += fmt.Sprintf(" This erases %s that it has left in custody.", view.Count(n, "encrypted message"))
 		}
 		sayEffectOnRooms(ctx, a, s, peer)
 		if err := a.Confirm(ctx, question); err != nil {

@@ -89,15 +89,15 @@ func (r knownResult) Render(p *view.Page) {
 		p.Row("waiting for it", view.Count(r.Waiting, "message"))
 	}
 	if r.KELSeq == nil {
-		p.Row("key event log", "not pinned")
+		p.Row(p.Label("key event log", "keys"), p.Label("not pinned", "not known yet"))
 		return
 	}
-	p.Row("key event log", fmt.Sprintf("pinned to event %d", *r.KELSeq), "verified "+p.TimeOr(r.PinnedAt))
+	p.Row(p.Label("key event log", "keys"), p.Label(fmt.Sprintf("pinned to event %d", *r.KELSeq), fmt.Sprintf("version %d", *r.KELSeq)), "verified "+p.TimeOr(r.PinnedAt))
 	p.Row("signing key", map[bool]string{true: "in force", false: "ended"}[r.Usable])
 	if r.Descriptor != nil {
 		r.Descriptor.Render(p)
 	} else {
-		p.Row("descriptor", "none is valid; fetch one with ace lookup")
+		p.Row(p.Label("descriptor", "relays"), p.Label("none is valid; fetch one with ace lookup", "not known at present; look them up with ace lookup"))
 	}
 	if r.Card != nil {
 		r.Card.Render(p)

@@ -191,13 +191,13 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 		}
 		return fmt.Sprintf("The lookup of %s failed: %s.", peer, view.Cause(detail))
 	case core.WhyNeverLookedUp:
-		return fmt.Sprintf("You have no descriptor for %s. Fetch it: %s", peer, run("lookup"))
+		return fmt.Sprintf("You do not have the public keys of %s. Fetch them: %s", peer, run("lookup"))
 	case core.WhyPeerKeyEnded:
 		return fmt.Sprintf("The last known signing key of %s is no longer valid.", peer)
 	case core.WhyDescriptorStale:
-		return fmt.Sprintf("Your copy of the descriptor of %s is out of date. The next attempt must fetch a new one.", peer)
+		return fmt.Sprintf("Your copy of the public keys of %s is out of date. The next attempt must fetch a new one.", peer)
 	case core.WhyDescriptorDue:
-		return fmt.Sprintf("%s may still use a prekey that you have lost, so you could not decrypt its receipts. It gets your new descriptor before your next message. To send it now: %s", peer, run("permit renew"))
+		return fmt.Sprintf("%s may still encrypt to a key that you have lost, so you could not decrypt its receipts. It gets your new key before your next message. To send it now: %s", peer, run("permit renew"))
 	case core.WhyMoveUntold:
 		return fmt.Sprintf("%s has not been told that your relays have changed, so it still sends to the old ones. Tell it: ace maintain", peer)
 	case core.WhyRelayState:
@@ -219,7 +219,7 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	case core.WhyRequestUnsent:
 		return "No relay accepted your contact request. It is repeated automatically only if the relay had no room for it."
 	case core.WhyLogTooLong:
-		return fmt.Sprintf("Your key event log has %s, but peers accept at most %d from a stranger.", view.Count(*w.Count, "event"), wire.MaxStrangerKELEvents)
+		return fmt.Sprintf("The history of your keys has %s, but peers accept at most %d from a stranger.", view.Count(*w.Count, "event"), wire.MaxStrangerKELEvents)
 	case core.WhyCardOpen:
 		return fmt.Sprintf("%s accepts contact requests.", peer)
 	case core.WhyCardClosed:

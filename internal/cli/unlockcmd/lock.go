@@ -39,9 +39,9 @@ type lockResult struct {
 
 func (r lockResult) Render(p *view.Page) {
 	if r.Changed {
-		p.Line("%s is locked.", r.Name)
+		p.Line("%s is locked.", p.Identity(r.Name))
 	} else {
-		p.Line("ace unlock was not in effect for %s.", r.Name)
+		p.Line("ace unlock was not in effect for %s.", p.Identity(r.Name))
 	}
 	if r.pageLocked {
 		p.Line("%s", "Its web page shows nothing until you run ace unlock.")
@@ -73,7 +73,7 @@ func runLock(a *command.Invocation) error {
 		return err
 	}
 	if source := a.ConfiguredSource(id.Name); source.Given() || len(source.Command) > 0 {
-		a.Warn("commands still get the passphrase of %s from its configured source (%s)", id.Name, source.Source)
+		a.Warn("commands still get the passphrase of %s from its configured source (%s)", view.Identity(id.Name), source.Source)
 	}
 	if unlock.InUserNamespace() {
 		a.Warn("this sandbox or container may hide an ace unlock that you ran outside it; if you did, run ace lock there too")
@@ -92,7 +92,7 @@ func lockPage(a *command.Invocation, id *app.Identity) (bool, error) {
 		return id.SignIns().SetLocked(true, a.Now())
 	}
 	if _, running, _ := id.SignIns().Running(a.Now()); running {
-		a.Warn("the web page stays open, because %s has no passphrase; to sign every browser out: %s", id.Name, a.CommandLine(id.Name, "web revoke --all"))
+		a.Warn("the web page stays open, because %s has no passphrase; to sign every browser out: %s", view.Identity(id.Name), a.CommandLine(id.Name, "web revoke --all"))
 	}
 	return false, nil
 }

@@ -68,12 +68,12 @@ type unlockResult struct {
 func (r unlockResult) Render(p *view.Page) {
 	switch {
 	case !r.Encrypted:
-		p.Line("%s has no passphrase, so it is always unlocked.", r.Name)
+		p.Line("%s has no passphrase, so it is always unlocked.", p.Identity(r.Name))
 		return
 	case r.EndsAtLogout:
-		p.Line("%s is unlocked until you log out or run ace lock.", r.Name)
+		p.Line("%s is unlocked until you log out or run ace lock.", p.Identity(r.Name))
 	default:
-		p.Line("%s is unlocked until you reboot or run ace lock.", r.Name)
+		p.Line("%s is unlocked until you reboot or run ace lock.", p.Identity(r.Name))
 		p.Line("%s", "This login has no session keyring, so logging out does not lock it.")
 	}
 	if r.ExpiresAt != nil {
