@@ -64,8 +64,9 @@ cd project
 vm ace mcp config claude-code --http https://ann.example --wake --unattended --write || exit 2
 jq -n --arg folder "$PWD" '{hasCompletedOnboarding: true, customApiKeyResponses: {approved: ["dummy"]},
   projects: {($folder): {hasTrustDialogAccepted: true}}}' >"$VM/.claude.json"
+claude='claude --permission-mode default; sleep 999'
 vm ACE_MCP_TOKEN="$(token claude)" ANTHROPIC_API_KEY=dummy ANTHROPIC_BASE_URL="http://127.0.0.1:$(cat "$T/port")" \
-  tmux -S "$T/run/tmux" new -d -x 160 -y 50 'claude --permission-mode default; sleep 999'
+  tmux -S "$T/run/tmux" new -d -x 160 -y 50 "$claude"
 
 # asks NAME [STEP] lets the model ask a question and end its turn.
 asks() {
@@ -102,8 +103,30 @@ check 'the MCP SDK survives the restart' wait "$sdk"
 screen >"$T/screen"
 hook_runs() { pgrep -f '^[^ ]*ace mcp hook' >/dev/null; }
 check 'the hook waits again' until_ 30 hook_runs
-tm kill-server
+
+# Claude Code is killed after it has read a question, and its next session answers.
+ace --quiet ack "$(ace search answer-second --jq '.[0].message_id')" >/dev/null
+plan '{"tool":"ace_inbox"}' '{"text":"READ-third"}'
+question=$(bob send "$ME+claude" question-third --jq .message_id)
+check 'Claude Code reads a question' until_ 60 eval 'shows READ-third && saw question-third'
+until_ 30 hook_runs
+kill -9 $(pgrep -P "$(tm display -p '#{pane_pid}')")
 check 'the hook exits with Claude Code' until_ 30 eval '! hook_runs'
+check 'the killed agent is not running' until_ 60 eval 'ace agent list | grep -q "^claude.stopped"'
+plan '{"tool":"ToolSearch","args":{"query":"select:mcp__ace__ace_send"}}' \
+  '{"tool":"ace_send","args":{"to":"'"$BOB"'","type":"text","body":{"message":"answer-third"},"replyTo":"'"$question"'"}}' '{"text":"ANSWERED-third"}'
+tm respawn-pane -k "$claude"
+check 'its next session answers' until_ 120 eval 'shows ANSWERED-third && bob_has answer-third'
+check 'that session gets one notice' test "$(notices)" = 1
+
+# The model is told that its hook cannot work, and the user sees that at the next prompt.
+until_ 30 hook_runs
+ace --quiet token revoke claude >/dev/null
+check 'the model is told of the revocation' until_ 90 eval 'saw "new mail cannot wake you" && shows idle'
+type_ hello
+check 'the user sees the revocation' until_ 60 shows 'token is revoked'
+screen >"$T/screen"
+tm kill-server
 check 'the second machine has no identity' test -z "$(find "$VM" -name '*.db')"
 
 cd "$VM"

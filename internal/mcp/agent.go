@@ -111,6 +111,15 @@ func (s *Server) enter(ctx context.Context, caller token.Token) (c *consumer, do
 	}, nil
 }
 
+// expect ends a consumer's run unless it calls again within some seconds. It does nothing for nil.
+func (cs *consumers) expect(c *consumer, seconds time.Duration) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if c != nil && c.idle != nil {
+		c.idle.Reset(seconds * failpoint.Second())
+	}
+}
+
 // context returns the context of the consumer's calls.
 func (c *consumer) context(ctx context.Context) context.Context {
 	if c == nil {

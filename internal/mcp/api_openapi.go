@@ -185,8 +185,8 @@ func resultSchemas() object {
 		"Message": record(names+"messageId:string direction:string type:string threadId:string? inReplyTo:string? body:object? "+
 			"room?:string roomId?:string postId?:string writtenAt?:integer members?:object "+
 			"from?:string fromAgent?:string? writtenBy?:object sentAt?:integer receivedAt?:integer read?:boolean to?:string queuedAt?:integer state?:string", nil),
-		"Question": record(common+outgoing+"next?:string "+warnings, object{"answer": orNull(reference("Message"))}),
-		"Inbox":    record(common+"cursor?:string? acked?:integer", object{"messages": arrayOf(reference("Message"))}),
+		"Question": record(common+outgoing+"next?:string meanwhile?:strings "+warnings, object{"answer": orNull(reference("Message"))}),
+		"Inbox":    record(common+"cursor?:string? acked?:integer text?:string? nextOffset?:integer? url?:string", object{"messages": arrayOf(reference("Message"))}),
 		"Outbox":   record(common+"cursor?:string? relayed?:integer", object{"messages": arrayOf(record(outgoing+"body:object?", nil))}),
 	}
 }

@@ -118,7 +118,8 @@ func parseArguments(raw []byte, parameters []parameter) (arguments, error) {
 	}
 	v, err := wire.Parse(raw, wire.MaxJSONDepth+1) // a document is one level down
 	if err != nil {
-		return arguments{}, badArgument("give a JSON object without duplicate members", "the arguments are not valid: %v", err)
+		return arguments{}, badArgument("give one valid JSON object without duplicate members; a JSON encoder such as jq writes any text correctly",
+			"the arguments are not valid: %v", userinput.JSONError("the JSON", raw, err))
 	}
 	if v.Kind() == wire.Object {
 		v = v.Without(clientArgument)

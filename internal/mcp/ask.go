@@ -2,6 +2,7 @@ package mcp
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -34,9 +35,6 @@ func askTool() tool {
 }
 
 func (c *call) ask(ctx context.Context) (r result, err error) {
-	if err := c.permit(c.caller, action{name: "ask", scope: token.Read}); err != nil {
-		return r, err
-	}
 	if err := c.prepareSend(ctx, c.args.text("to")); err != nil {
 		return r, err
 	}
@@ -74,6 +72,7 @@ func (c *call) ask(ctx context.Context) (r result, err error) {
 			r.members["mentionWarning"] = ask.MentionAdvice
 		}
 		r.members["answer"], r.members["next"] = nil, c.withoutAnswer(out, q.IsOpen())
+		addMeanwhile(r, q.Meanwhile)
 		return r, nil
 	}
 	if err := c.lifetime.Err(); err != nil { // the caller would not get the answer
@@ -87,6 +86,19 @@ func (c *call) ask(ctx context.Context) (r result, err error) {
 	page.addWithBody(c.describeMessage(c.lifetime, answer))
 	r.members["answer"] = page.entries[0]
 	return r, nil
+}
+
+// addMeanwhile tells the asker of the messages that may be meant as its answer.
+func addMeanwhile(r result, messages []mailbox.Message) {
+	var ids []string
+	for _, m := range messages {
+		ids = append(ids, m.MessageID)
+	}
+	if len(ids) > 0 {
+		r.members["meanwhile"] = ids
+		r.members["next"] = fmt.Sprint("The other side has written meanwhile without replying to the question, and may have answered it that way. ",
+			"Give ace_inbox each ID in meanwhile as messageId. Otherwise: ", r.members["next"])
+	}
 }
 
 // acceptAnswer marks an answer as handled if the caller will get it, and reports whether it did.

@@ -52,6 +52,7 @@ func confinement() map[string]rule {
 		"ace_inbox read":         allowed((*call).confineRead),
 		"ace_inbox conversation": allowed((*call).confineList),
 		"ace_inbox search":       allowed((*call).confineList),
+		"ace_inbox file":         allowed((*call).confineFile),
 		"ace_inbox ack":          allowed((*call).confineAck),
 
 		"ace_outbox list":     allowed((*call).confineOutbox),
@@ -120,6 +121,11 @@ const unconfinedHint = "ask the owner for a token without --only"
 func (s *Server) permitAction(caller token.Token, t tool, a action) error {
 	if r := s.rules[ruleKey(t, a)]; caller.Only != "" && (!r.allows(caller.Only) || r.confine == nil) {
 		return refuseConfined(unconfinedHint, "it cannot use the action %s", a.name)
+	}
+	if t.name == askName { // it returns the answer
+		if err := s.permit(caller, action{name: a.name, scope: token.Read}); err != nil {
+			return err
+		}
 	}
 	return s.permit(caller, a)
 }

@@ -52,15 +52,26 @@ func (c *call) onlyNames(ctx context.Context) mailbox.Peer {
 	return p
 }
 
-// namesOnly reports whether typed is a name of the caller's conversation.
+// namesOnly reports whether typed is a name of the caller's conversation. A name that the token has
+// used stays valid for it until another conversation gets it, so that a job survives a rename.
 func (c *call) namesOnly(ctx context.Context, typed string) bool {
 	p, typed := c.onlyNames(ctx), userinput.Trim(typed)
+	if p.Petname != "" && strings.EqualFold(typed, p.Petname) {
+		if err := c.session.Identity().Tokens().AddName(c.caller, p.Petname, c.session.Now()); err != nil {
+			c.app.Warn("the token %s would not keep the name %s after a rename: %v", c.caller.Name, p.Petname, err)
+		}
+	}
 	for _, name := range []string{p.ID, c.onlyRoom(), p.Petname, p.Handle, p.Name()} {
 		if name != "" && strings.EqualFold(typed, name) {
 			return true
 		}
 	}
-	return false
+	i := slices.IndexFunc(c.caller.Names, func(name string) bool { return strings.EqualFold(typed, name) })
+	if i < 0 {
+		return false
+	}
+	_, isRoom, err := c.session.Rooms().Find(ctx, c.caller.Names[i])
+	return err == nil && !isRoom && !c.peers.IsPetname(ctx, c.caller.Names[i])
 }
 
 func (c *call) errOutside(argument string) error {
@@ -213,7 +224,7 @@ func (c *call) confineSend(ctx context.Context, run runner) (result, error) {
 	if c.args.has("replyTo") {
 		answered, ok := c.receivedHere(ctx, c.args.text("replyTo"), "")
 		if !ok {
-			return result{}, errNoMessage(ctx, "replyTo")
+			return result{}, c.explainWithdrawn(ctx, errNoMessage(ctx, "replyTo"), c.args.text("replyTo"))
 		}
 		if !named && (to == answered.From || to != "" && to == c.authorName(ctx, answered)) { // a reply to a post goes to its room
 			named, agent = true, ""
@@ -270,7 +281,7 @@ func (c *call) confineRead(ctx context.Context, run runner) (result, error) {
 		return result{}, err
 	}
 	if m, err := c.findMessage(ctx, c.args.text("from")); err != nil || !c.sees(ctx, m) {
-		return result{}, errNoMessage(ctx, "messageId")
+		return result{}, c.explainWithdrawn(ctx, errNoMessage(ctx, "messageId"), c.args.text("messageId"))
 	}
 	return run(c, ctx)
 }
@@ -295,7 +306,7 @@ func (c *call) confineAck(ctx context.Context, run runner) (result, error) {
 	for i, item := range c.args.value("messages").Items() {
 		named := arguments{item}
 		if m, ok := c.receivedHere(ctx, named.text("messageId"), named.text("from")); !ok || m.From != named.text("from") {
-			return result{}, errNoMessage(ctx, fmt.Sprintf("messages[%d]", i))
+			return result{}, c.explainWithdrawn(ctx, errNoMessage(ctx, fmt.Sprintf("messages[%d]", i)), named.text("messageId"))
 		}
 	}
 	return run(c, ctx)

@@ -74,7 +74,7 @@ func (c *call) saveFile(ctx context.Context) (r result, err error) {
 	if !slices.Contains(c.caller.Scopes, token.Read) {
 		return r, c.permit(c.caller, action{name: "save", scope: token.Read})
 	}
-	f, err := c.receivedFile(ctx)
+	f, err := c.receivedFile(ctx, "peer")
 	if err != nil {
 		return r, err
 	}
@@ -98,9 +98,9 @@ func (c *call) saveFile(ctx context.Context) (r result, err error) {
 }
 
 // receivedFile finds a file by its message in the inbox, so that a withheld file looks
-// like one that does not exist.
-func (c *call) receivedFile(ctx context.Context) (f core.File, err error) {
-	peer, err := c.filterSource(ctx, "peer")
+// like one that does not exist. sender is the argument that may name its sender.
+func (c *call) receivedFile(ctx context.Context, sender string) (f core.File, err error) {
+	peer, err := c.filterSource(ctx, sender)
 	if err != nil {
 		return f, err
 	}
@@ -109,7 +109,7 @@ func (c *call) receivedFile(ctx context.Context) (f core.File, err error) {
 		err = fault.New(fault.InvalidArgument, "message %s is not a file", m.MessageID)
 	}
 	if err != nil {
-		return f, apperr.WithHint(err, "use the messageId of a message of type %s from ace_inbox, and its from as peer", file.ID)
+		return f, apperr.WithHint(err, "use the messageId of a message of type %s from ace_inbox, and its sender as %s", file.ID, sender)
 	}
 	info, err := file.Decode(m.Body)
 	return core.File{Info: info, MessageID: m.MessageID, Peer: m.From}, err

@@ -23,10 +23,13 @@ const Path = serve.MCPPath
 // DefaultAPIAddress is where ace api serve listens by default.
 const DefaultAPIAddress = "127.0.0.1:8765"
 
-// ServeListener serves streamable HTTP on l until ctx is cancelled, and closes l.
+// ServeListener serves streamable HTTP on l until ctx is cancelled, and closes l. Of the HTTP API, it
+// has only the download of a file, to which a tool's result can point.
 func (s *Server) ServeListener(ctx context.Context, l net.Listener) error {
 	defer limitHeap()()
-	return serve.Run(ctx, l, s.handler(ctx, nil))
+	routes := newAPI(s)
+	defer routes.parts.close()
+	return serve.Run(ctx, l, s.handler(ctx, routes, filesPath+"/"))
 }
 
 // ServeAPI is [Server.ServeListener] with the routes of the HTTP API as well.
@@ -34,12 +37,12 @@ func (s *Server) ServeAPI(ctx context.Context, l net.Listener) error {
 	defer limitHeap()()
 	routes := newAPI(s)
 	defer routes.parts.close()
-	return serve.Run(ctx, l, s.handler(ctx, routes))
+	return serve.Run(ctx, l, s.handler(ctx, routes, ""))
 }
 
 // handler is stateless: each request carries its token, and no session outlives a
-// revocation. routes is nil to serve only MCP.
-func (s *Server) handler(serving context.Context, routes *api) http.Handler {
+// revocation. It serves the routes whose paths start with prefix.
+func (s *Server) handler(serving context.Context, routes *api, prefix string) http.Handler {
 	server := s.protocol(serving, func(r sdk.Request) authority { return s.bearer(r.GetExtra().Header) })
 	inner := sdk.NewStreamableHTTPHandler(func(*http.Request) *sdk.Server { return server }, &sdk.StreamableHTTPOptions{
 		Stateless: true, JSONResponse: true, MaxRequestBodyBytes: MaxRequestBytes, PropagateRequestCancellation: true,
@@ -62,7 +65,7 @@ func (s *Server) handler(serving context.Context, routes *api) http.Handler {
 			})
 		case r.URL.Path == NewsPath && r.Method == http.MethodPost:
 			s.withBody(w, r, estimate.apiCost, func(body []byte) { s.serveNews(w, r.WithContext(ctx), body) })
-		case routes != nil:
+		case strings.HasPrefix(r.URL.Path, prefix):
 			routes.ServeHTTP(w, r.WithContext(ctx))
 		default:
 			writeError(w, http.StatusNotFound, badArgument("use the path "+Path+"; only ace api serve has other routes", "there is nothing at this path"))

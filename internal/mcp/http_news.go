@@ -31,6 +31,8 @@ func newsParameters() []parameter {
 
 // newsFeed offers the notices of one token.
 type newsFeed struct {
+	sessions *hookSessions
+
 	mu      sync.Mutex
 	id      string
 	notice  *news.Notice // nil unless one awaits its confirmation
@@ -48,7 +50,7 @@ func (s *Server) serveNews(w http.ResponseWriter, r *http.Request, raw []byte) {
 	}
 	answer, err := s.run(r.Context(), tool{parameters: newsParameters(), actions: []action{{name: "news", scope: token.Read, run: admit}}}, raw, s.bearer(r.Header))
 	if err == nil {
-		err = c.concealError(timedOut(r.Context(), c.exchangeNews(r.Context(), answer)))
+		err = c.concealError(timedOut(r.Context(), c.exchangeNews(r.Context(), answer, r.Header.Get(SessionHeader))))
 	}
 	if err = timedOut(r.Context(), err); err != nil {
 		writeError(w, errorStatus(w.Header(), err), err)
@@ -57,15 +59,25 @@ func (s *Server) serveNews(w http.ResponseWriter, r *http.Request, raw []byte) {
 	writeJSON(w, http.StatusOK, answer.json())
 }
 
-func (c *call) exchangeNews(ctx context.Context, answer result) error {
+func (c *call) exchangeNews(ctx context.Context, answer result, header string) error {
 	consumer, done, err := c.enter(ctx, c.caller)
 	if err != nil {
 		return err
 	}
-	defer done(false)
 	ctx = consumer.context(ctx)
-	stored, _ := c.feeds.LoadOrStore(c.caller.SHA256, &newsFeed{})
+	stored, _ := c.feeds.LoadOrStore(c.caller.SHA256, &newsFeed{sessions: newHookSessions(time.Now())})
 	feed := stored.(*newsFeed)
+	session := feed.sessions.enter(header, time.Now())
+	defer func() {
+		done(false)
+		working := answer.members["id"] != nil || c.args.integer("waitSeconds", 0) == 0
+		if feed.sessions.leave(session, working, time.Now()) && header != "" { // such a hook asks again at once, unless it was killed
+			c.consumers.expect(consumer, reconnectSeconds)
+		}
+	}()
+	if c.caller.Only != "" {
+		answer.members["confined"] = true
+	}
 	if answer.members["id"], answer.members["news"] = nil, nil; c.args.has("confirm") {
 		return feed.confirm(ctx, c.args.text("confirm"))
 	}
@@ -83,16 +95,23 @@ func (c *call) exchangeNews(ctx context.Context, answer result) error {
 		if _, err := c.authorize(); err != nil {
 			return err
 		}
-		id, summary, retry, err := feed.offer(ctx, cursor)
+		others := feed.sessions.othersOf(session, time.Now())
+		id, summary, retry, err := feed.offer(ctx, cursor.InSession(session, others.runs))
 		if id != "" {
 			answer.members["id"], answer.members["news"] = id, summary
 		}
 		if id != "" || err != nil {
 			return err
 		}
-		select {
-		case _, more = <-changes:
-		case <-retry:
+		for unchanged := true; unchanged; {
+			select {
+			case _, more = <-changes:
+				unchanged = false
+			case <-retry:
+				unchanged = false
+			case <-time.After(time.Second):
+				unchanged = others.equal(feed.sessions.othersOf(session, time.Now()))
+			}
 		}
 	}
 	return nil

@@ -120,7 +120,7 @@ func (c *call) findMessage(ctx context.Context, peer string) (mailbox.Message, e
 func (c *call) readOne(ctx context.Context, peer string) (result, error) {
 	m, err := c.findMessage(ctx, peer)
 	if err != nil {
-		return result{}, err
+		return result{}, c.explainWithdrawn(ctx, err, c.args.text("messageId"))
 	}
 	page := c.newList(1)
 	entry, body := c.describeMessage(ctx, m)
@@ -159,7 +159,11 @@ func (c *call) ack(ctx context.Context) (result, error) {
 	}
 	if err := c.news.MarkHandled(ctx, messages); err != nil {
 		c.peer, c.messageID = "", "" // they may be any text
-		return result{}, apperr.WithHint(err, "nothing was marked; copy from and messageId from a result of ace_inbox")
+		err = apperr.WithHint(err, "nothing was marked; copy from and messageId from a result of ace_inbox")
+		for _, m := range messages {
+			err = c.explainWithdrawn(ctx, err, m.MessageID)
+		}
+		return result{}, err
 	}
 	return newResult(object{"acked": len(messages)}), nil
 }

@@ -41,7 +41,7 @@ func (c *call) addSendWarnings(ctx context.Context, r result, out core.Outgoing)
 		return
 	}
 	r.members["agentWarning"] = sentence(warning)
-	if r.members["next"] != nil && out.To == c.endpoint.ACEID() {
+	if r.members["next"] != nil && r.members["meanwhile"] == nil && out.To == c.endpoint.ACEID() {
 		name, _ := c.session.Agents().StateOf(ctx, agents.Mail{Peer: out.To, MessageID: out.MessageID})
 		r.members["next"] = "No answer comes until +" + name + " runs, so do not wait for one; tell your owner. A later answer will arrive in ace_inbox."
 	}

@@ -23,8 +23,9 @@ type object = map[string]any
 // result is the outcome of an action.
 type result struct {
 	members   object
-	untrusted []string // paths of the members that other parties wrote
-	status    int      // of the HTTP API; 0 for 200
+	untrusted []string          // paths of the members that other parties wrote
+	status    int               // of the HTTP API; 0 for 200
+	image     *sdk.ImageContent // follows the text of an MCP result, unless it is nil
 }
 
 func newResult(members object, untrusted ...string) result {
@@ -86,6 +87,9 @@ func errorResult(err error) result {
 // that pass only the text to the model.
 func (r result) encode() *sdk.CallToolResult {
 	text := r.json()
+	if r.image != nil { // a client may show the model only the structured content, if there is any
+		return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: string(text)}, r.image}}
+	}
 	return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: string(text)}}, StructuredContent: json.RawMessage(text)}
 }
 

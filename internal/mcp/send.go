@@ -139,7 +139,7 @@ func (c *call) answered(ctx context.Context) (core.Message, error) {
 	}
 	m, err := c.endpoint.Message(ctx, c.args.text("replyTo"), from)
 	if errors.Is(err, fault.InvalidArgument) {
-		err = apperr.Hintf(err, "nothing was queued; replyTo must be the messageId of a message from the recipient")
+		err = c.explainWithdrawn(ctx, apperr.Hintf(err, "nothing was queued; replyTo must be the messageId of a message from the recipient"), c.args.text("replyTo"))
 	}
 	return m, err
 }

@@ -104,17 +104,18 @@ func tools() []tool {
 			boolean("unreadOnly", "For read. True (default): unhandled, oldest first. False: all, newest first."),
 			text("query", maxQuery, `For search: words, "a phrase", from:PEER, to:PEER, since:2d, before:2026-01-31.`),
 			wait("a message matches"), bodies, cursor, limit, maxBytes,
-			text("messageId", maxName, "Read only this message, received or your own."),
-			integer("offset", 0, wire.MaxPlaintextBytes, "With messageId: the nextOffset of a long body."),
+			text("messageId", maxName, "Only this message, received or own."),
+			integer("offset", 0, 2*maxFileBytes, "With messageId: the previous nextOffset."),
 			{name: "messages", kind: wire.Array, most: maxPage, about: "For ack.", items: []parameter{
-				required(text("from", maxTarget, "The sender's ACE ID.")), required(text("messageId", maxName, "The message's ID.")),
+				required(text("from", maxTarget, "Its ACE ID.")), required(text("messageId", maxName, "As read.")),
 			}},
 		},
 		actions: []action{
 			{"read", token.Read, (*call).read, nil, "return received messages (default)"},
 			{"conversation", token.Read, (*call).conversation, nil, "both sides of from or threadId, oldest first"},
-			{"search", token.Read, (*call).search, nil, "received and own messages that match query, newest first"},
-			{"ack", token.Send, (*call).ack, []string{"messages"}, "mark messages as handled once you have dealt with them"},
+			{"search", token.Read, (*call).search, nil, "messages that match query, newest first"},
+			{"file", token.Read, (*call).readFile, []string{"messageId"}, "a file's content: a text or image up to 3 MiB, or where to get it"},
+			{"ack", token.Send, (*call).ack, []string{"messages"}, "mark messages as handled when you are done"},
 		},
 		defaultAction: "read",
 	}, {
@@ -122,7 +123,7 @@ func tools() []tool {
 		about: "Follow your outgoing messages.",
 		parameters: []parameter{
 			choice("status", "For list: only this status.", statusPending, "delivered", "rejected", "expired", "abandoned"),
-			text("messageId", maxName, "The messageId that ace_send returned."),
+			text("messageId", maxName, "From ace_send."),
 			wait("list has an entry, or messageId reaches waitFor"),
 			choice("waitFor", "The outcome (default), or the owner's decision.", "outcome", "approval"),
 			bodies, cursor, limit, maxBytes,

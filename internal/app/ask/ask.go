@@ -26,10 +26,16 @@ type Question struct {
 	Copies []core.Outgoing
 	// Sees, if not nil, reports whether the asker may read a message. Another one is no answer.
 	Sees func(mailbox.Message) bool
+	// Meanwhile has the first messages since the question that are no answer, but may be meant as
+	// one. They have no body.
+	Meanwhile []mailbox.Message
+	// OnMeanwhile, if not nil, is called by Wait with each of them while there is no answer.
+	OnMeanwhile func(mailbox.Message)
 
-	session  *app.Session
-	sender   *send.Sender
-	position mailbox.Position // of the newest message that was considered
+	session   *app.Session
+	sender    *send.Sender
+	position  mailbox.Position // of the newest message that was considered
+	byProgram bool             // a token, an agent or a handler has asked
 }
 
 // Track returns the question that consists of one or more copies, one for each recipient.
@@ -47,7 +53,7 @@ func Track(ctx context.Context, s *app.Session, copies ...core.Outgoing) (*Quest
 		if err != nil {
 			return nil, err
 		}
-		q.position = min(q.position, m.Position)
+		q.position, q.byProgram = min(q.position, m.Position), m.Writer.Program
 	}
 	return q, nil
 }
@@ -93,12 +99,13 @@ func (q *Question) Check(ctx context.Context) (answer mailbox.Message, found boo
 		}
 		q.Copies[i] = now
 	}
-	filter := mailbox.Filter{Folder: mailbox.All, Received: true}
+	filter := mailbox.Filter{Folder: mailbox.All, Received: !q.byProgram || !room.IsWhole(q.Copies[0])}
 	if len(q.Copies) == 1 && !room.IsWhole(q.Copies[0]) {
 		filter.Peer = q.Copies[0].To
 	}
 	end, err := q.session.Mailbox().After(ctx, q.position, filter, func(m mailbox.Message) error {
-		if !q.isAnswer(m) || q.Sees != nil && !q.Sees(m) {
+		if m.Outgoing || !q.isAnswer(m) || q.Sees != nil && !q.Sees(m) {
+			q.noteMeanwhile(m)
 			return nil
 		}
 		answer = m
@@ -135,7 +142,12 @@ func (q *Question) IsOpen() bool {
 func (q *Question) Wait(ctx context.Context) (answer mailbox.Message, err error) {
 	defer q.sender.KeepSending(ctx, q.Copies)()
 	err = q.session.Await(ctx, func(ctx context.Context) (found bool, err error) {
-		answer, found, err = q.Check(ctx)
+		known := len(q.Meanwhile)
+		if answer, found, err = q.Check(ctx); !found && q.OnMeanwhile != nil {
+			for _, m := range q.Meanwhile[known:] {
+				q.OnMeanwhile(m)
+			}
+		}
 		return found, err
 	})
 	return answer, err
@@ -151,22 +163,4 @@ func (q *Question) Accept(ctx context.Context, answer mailbox.Message) (handled 
 		return e.MarkHandled(context.WithoutCancel(ctx), answer.Peer.ID, answer.MessageID)
 	})
 	return err == nil, err
-}
-
-// Unrelated returns the ID of the newest unhandled message without a thread that the first
-// recipient has written since the question, or "". A peer that ignores threads answers so.
-func (q *Question) Unrelated(ctx context.Context) (messageID string) {
-	asked := q.Copies[0]
-	if room.IsWhole(asked) {
-		return ""
-	}
-	query := mailbox.Query{Filter: mailbox.Filter{Peer: asked.To, Unhandled: true, Since: asked.QueuedAt}, Conversation: mailbox.Key{Peer: asked.To}}
-	_ = q.session.Mailbox().Search(ctx, query, func(m mailbox.Message) error { // the result is only advice
-		if m.ThreadID != "" {
-			return nil
-		}
-		messageID = m.MessageID
-		return errFound
-	})
-	return messageID
 }

@@ -38,6 +38,11 @@ type Summary struct {
 	Contacts int `json:"contacts"` // answers to this identity's requests, and contacts that ended
 	// MessageIDs names the newest of the approved, denied and failed messages.
 	MessageIDs []string `json:"message_ids"`
+
+	// Confined says that the agent has one conversation, and no tool for contacts.
+	Confined bool `json:"-"`
+	// Problem, if not "", says why the agent gets no news. It replaces the counts.
+	Problem string `json:"-"`
 }
 
 // summarize counts the news of a notice.
@@ -89,7 +94,14 @@ func (n Summary) String() string {
 		}
 		sentences = append(sentences, sentence)
 	}
-	add(&sentences, n.Contacts, "contact", " changed; see the action peers of ace_network.")
+	if n.Confined {
+		add(&sentences, n.Contacts, "contact", " ended.")
+	} else {
+		add(&sentences, n.Contacts, "contact", " changed; see the action peers of ace_network.")
+	}
+	if n.Problem != "" {
+		sentences = []string{n.Problem}
+	}
 	if len(sentences) == 0 {
 		return ""
 	}

@@ -64,6 +64,8 @@ type Token struct {
 	// Only is the ACE ID of the peer, or the address of the room, to whose conversation the
 	// token is confined. It is "" for a token that is not confined.
 	Only string `json:"-"`
+	// Names are those that the conversation had when the token was created or used, oldest first.
+	Names []string `json:"names,omitempty"`
 }
 
 // Expired reports whether the token has expired at now.

@@ -58,6 +58,7 @@ The handler's environment has ACE_MESSAGE_ID, ACE_FROM, ACE_TYPE, ACE_THREAD_ID,
 ACE_SENT_AT, ACE_RECEIVED_AT, ACE_IDENTITY and ACE_ATTEMPT. ACE_THREAD_ID is
 omitted if the ID has characters other than letters, digits and "._:-".
 A post in a room has ACE_ROOM and ACE_ROOM_ID, and an answer ACE_IN_REPLY_TO.
+ACE_WRITTEN_BY names the token or agent of yours that wrote a message.
 
 If the handler is missing at startup, ace exits with 2. With --forever it exits
 with 30, so that a service manager tries again. It also does so if the data

@@ -56,8 +56,7 @@ func TestSuspendedAgentIsNotRunning(t *testing.T) {
 	t.Parallel()
 	p := clitest.NewPair(t)
 	posted := ownerNotices(p)
-	p.Listen(nil) // the receiver stays healthy
-	front := exec.Command("ace", "--as", "bob", "mcp", "--agent", "front")
+	front := exec.Command("sh", "-c", "ace --as bob mcp --agent front; exit") // the shell is the client
 	front.Env = append(os.Environ(), "HOME="+p.Dir, "XDG_RUNTIME_DIR="+p.Env["XDG_RUNTIME_DIR"])
 	input, err := front.StdinPipe()
 	clitest.Must(t, err)
@@ -90,10 +89,18 @@ func TestUnreadMailPassesToAnotherAgent(t *testing.T) {
 	p.Must("--as", "bob", "send", "+idle", "for it")
 	p.Eventually("idle has both", func() bool { return p.Must("--as", "bob", "agent", "list", "--jq", ".[0].unhandled | length") == "2" })
 	idle.next()
-	stdioAgent(p, "bob", "--agent", "busy").call("ace_inbox", nil, "messages.#", "0")
+	wake := func(agent string) string {
+		p.Try("--as", "bob", "wait", "news", "--agent", agent, "--timeout", "1ms")
+		return p.Must("--as", "bob", "inbox", "list", "--jq", `map(.agent) | join(" ")`)
+	}
+	if got := wake("early"); got != "idle idle" {
+		t.Errorf("at first, the messages are for %s", got)
+	}
 
 	p.Ahead.Add(agents.ReadTimeoutSeconds)
-	stdioAgent(p, "bob", "--agent", "late").call("ace_inbox", nil, "messages.#", "1", "messages.0.body.message", "for anybody")
+	if got := wake("late"); got != "late idle" {
+		t.Errorf("later, the messages are for %s", got)
+	}
 	p.Eventually("the owner is told", func() bool { return strings.Contains(posted.String(), "The agent idle has not read its mail") })
 	if got := p.Must("--as", "bob", "agent", "list"); !strings.Contains(got, "1 unread") {
 		t.Errorf("agent list:\n%s", got)

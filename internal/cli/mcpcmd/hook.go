@@ -53,7 +53,8 @@ With --agent, it reports only that agent's mail, and only while the same client
 runs ace mcp with that name.
 
 With --http, it asks that server for the news of the token in ` + clientconfig.TokenVariable + `,
-and needs no identity. With --wait, it retries while the server is unreachable.`,
+and needs no identity. With --wait, it retries while the server is unreachable.
+If it cannot work, as after a revocation, it tells the client's session once.`,
 	}
 	c.Flags().BoolVar(&wait, "wait", false, "wait for news")
 	c.Flags().StringVar(&address, "http", "", "get the news from the server at `URL`")
@@ -68,16 +69,22 @@ and needs no identity. With --wait, it retries while the server is unreachable.`
 			return errTokenHasName()
 		}
 		h := hook{a: a, client: client, address: address}
-		if err := h.open(); err != nil {
+		var event hookEvent
+		if !wait || client == clientconfig.ClaudeCode || client == clientconfig.Codex { // the others start the watcher without one
+			if event, err = h.readEvent(); err != nil {
+				return err
+			}
+		}
+		if err := h.open(event); err != nil {
 			return err
 		}
 		if !wait {
-			return h.addContext(ctx)
+			return h.addContext(ctx, event)
 		}
 		parent := os.Getppid()
 		ctx, stop := command.While(ctx, func() bool { return os.Getppid() == parent && command.HasReader(a.IO.Out) })
 		defer stop()
-		return h.wake(ctx)
+		return h.wake(ctx, event)
 	})
 }
 
@@ -106,7 +113,7 @@ func hookOf(a *command.Invocation, client, address string) (*clientconfig.Hook, 
 	for i, arg := range args {
 		quoted[i] = view.ShellQuote(arg)
 	}
-	return &clientconfig.Hook{Args: args, Shell: strings.Join(quoted, " ")}, nil
+	return &clientconfig.Hook{Remote: address != "", Args: args, Shell: strings.Join(quoted, " ")}, nil
 }
 
 // watcher is a [news.Watcher], or its counterpart for a server.
@@ -125,11 +132,16 @@ type hook struct {
 }
 
 // open sets the watcher and the lock file.
-func (h *hook) open() (err error) {
+func (h *hook) open(event hookEvent) error {
 	if h.address != "" {
 		h.lockFile = filepath.Join(cmp.Or(h.a.IO.Env("XDG_RUNTIME_DIR"), h.a.DataDir()), "ace-watchers.lock")
-		h.watcher, err = remoteWatcher(h.a, h.address)
-		return err
+		w, err := remoteWatcher(h.a, h.address)
+		if err != nil {
+			return err
+		}
+		w.Session = h.sessionOf(event)
+		h.watcher = remoteHook{w, strings.TrimSuffix(h.lockFile, ".lock") + ".told", "ace mcp hook " + h.client + " --http " + view.ShellQuote(h.address)}
+		return nil
 	}
 	id, err := h.a.CurrentIdentity()
 	if err != nil {
@@ -158,13 +170,14 @@ func (h hook) readEvent() (e hookEvent, err error) {
 }
 
 // addContext adds any news to the turn that is running.
-func (h hook) addContext(ctx context.Context) error {
-	event, err := h.readEvent()
-	if err != nil {
-		return err
-	}
+func (h hook) addContext(ctx context.Context, event hookEvent) error {
+	output := map[string]any{}
 	add := func(text string) error {
-		return json.NewEncoder(h.a.IO.Out).Encode(map[string]any{"hookSpecificOutput": map[string]string{"hookEventName": event.Name, "additionalContext": text}})
+		output["hookSpecificOutput"] = map[string]string{"hookEventName": event.Name, "additionalContext": text}
+		return json.NewEncoder(h.a.IO.Out).Encode(output)
+	}
+	if h.client == clientconfig.ClaudeCode && event.Name == "UserPromptSubmit" && isOneShotClaude(h.a.IO.Env) {
+		return nil // it has a task of its own
 	}
 	if h.client == clientconfig.Gemini && event.Name == "SessionStart" {
 		watcher, err := hookOf(h.a, h.client, h.address)
@@ -174,14 +187,24 @@ func (h hook) addContext(ctx context.Context) error {
 		if h.address == "" {
 			watcher.Agent = h.a.Options.Agent
 		}
-		return add("To be told when your ACE mailbox has news, call run_shell_command with is_background true and exactly this command: " + watcher.Waiting())
+		start := "To be told when your ACE mailbox has news, call run_shell_command with is_background true and exactly this command: " + watcher.Waiting()
+		if h.address != "" { // the server learns of the session here, because the watcher gets no event
+			told, err := h.watcher.Announce(ctx, func(n news.Summary) error { return add(n.String() + " " + start) })
+			if told {
+				return err
+			} else if err != nil {
+				report := apperr.NewReport(err, "")
+				output["systemMessage"] = "ace: " + report.Message + "; " + report.Hint
+			}
+		}
+		return add(start)
 	}
-	_, err = h.watcher.Announce(ctx, func(n news.Summary) error { return add(n.String()) })
+	_, err := h.watcher.Announce(ctx, func(n news.Summary) error { return add(n.String()) })
 	return err
 }
 
 // wake waits for news, and passes it to an idle or busy client.
-func (h hook) wake(ctx context.Context) error {
+func (h hook) wake(ctx context.Context, event hookEvent) error {
 	printLine := func(suffix string) error {
 		return h.watcher.Wait(ctx, func(n news.Summary) error {
 			_, err := fmt.Fprintln(h.a.IO.Out, n.String()+suffix)
@@ -193,10 +216,6 @@ func (h hook) wake(ctx context.Context) error {
 		return printLine("")
 	case clientconfig.Gemini:
 		return printLine(" Then start the same command in the background again, to be told of later news.")
-	}
-	event, err := h.readEvent()
-	if err != nil {
-		return err
 	}
 	if h.client == clientconfig.Codex {
 		release, first, err := h.claim(event.Session)

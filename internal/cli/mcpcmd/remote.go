@@ -41,8 +41,6 @@ func remoteWatcher(a *command.Invocation, typed string) (*remotenews.Watcher, er
 		return nil, err
 	case url == "":
 		return nil, apperr.Hintf(apperr.Usagef("a hook cannot use a Unix socket"), "use a loopback port, such as 127.0.0.1:8765")
-	case secret == "" || strings.ContainsFunc(secret, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return nil, apperr.Hintf(apperr.Usagef("%s has no token", clientconfig.TokenVariable), "start the client with that variable set to the result of ace token create")
 	}
 	network, err := a.Network(a.Context())
 	return remotenews.New(url, secret, network.RootCAs), err

@@ -88,7 +88,8 @@ func (r createdResult) Render(p *view.Page) {
 func newTokenCreateCmd(a *command.Invocation) *cobra.Command {
 	var scopes []string
 	var lifetime time.Duration
-	var agent, only string
+	var agent string
+	var only repeatedText
 	c := &cobra.Command{
 		Use:               "create NAME [--scope SCOPES] [--only ROOM-OR-PEER] [flags]",
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -100,8 +101,8 @@ With --agent, the token's calls get that agent's mail and claim the mail for
 nobody in particular. Give each consumer its own token. See ace agent --help.
 
 With --only, the token has one conversation: the posts of a room, or the direct
-messages with a peer. It cannot write to, read or learn of any other. Renaming
-the room or the peer changes nothing. Its scopes can be read and send.
+messages with a peer. It cannot write to, read or learn of any other. After a
+rename, it can use both names. Its scopes can be read and send.
 
 SCOPES
   read        read messages, threads, rooms and contacts; look up peers
@@ -117,19 +118,39 @@ SCOPES
 	a.CompleteOption(c, "scope", command.Fixed(shortNames(token.Scopes())...))
 	c.Flags().StringVar(&agent, "agent", "", "the token acts as the agent `NAME`")
 	command.NoEnv(c.Flags(), "agent")
-	c.Flags().StringVar(&only, "only", "", "confine the token to the conversation with `ROOM-OR-PEER`")
+	c.Flags().Var(&only, "only", "confine the token to the conversation with `ROOM-OR-PEER`")
 	command.NoEnv(c.Flags(), "only")
 	command.DurationVar(c.Flags(), &lifetime, "expires", defaultLifetime, "the token is valid for `DURATION`")
 	return a.Leaf(c, 1, 1, []any{createdResult{}}, func(ctx context.Context, args []string) error {
 		if err := a.LeaveToOwner(app.CreateToken); err != nil {
 			return err
 		}
-		if c.Flags().Changed("only") && userinput.Trim(only) == "" { // an unset variable must not yield a token for everything
+		if c.Flags().Changed("only") && userinput.Trim(only.String()) == "" { // an unset variable must not yield a token for everything
 			return apperr.Usagef("--only needs a room or a peer")
 		}
-		return runTokenCreate(ctx, a, userinput.Word(args[0]), agent, only, scopes, lifetime)
+		if len(only) > 1 {
+			a.Warn("a token has one conversation, so the last --only replaces the others; for %q, create another token", only[0])
+		}
+		return runTokenCreate(ctx, a, userinput.Word(args[0]), agent, only.String(), scopes, lifetime)
 	})
 }
+
+// repeatedText is the value of a text flag that keeps the values which the last one has replaced.
+type repeatedText []string
+
+func (r *repeatedText) Set(value string) error {
+	*r = append(*r, value)
+	return nil
+}
+
+func (r *repeatedText) String() string {
+	if len(*r) == 0 {
+		return ""
+	}
+	return (*r)[len(*r)-1]
+}
+
+func (*repeatedText) Type() string { return "string" }
 
 func runTokenCreate(ctx context.Context, a *command.Invocation, name, agent, only string, scopes []string, lifetime time.Duration) (err error) {
 	if lifetime < time.Second {
@@ -155,6 +176,10 @@ func runTokenCreate(ctx context.Context, a *command.Invocation, name, agent, onl
 	if err != nil {
 		return err
 	}
+	onlyName := conversationName(ctx, id, t.Only)
+	if onlyName != "" && !strings.Contains(onlyName, "/") { // ROOM/MEMBER would name another conversation
+		t.Names = []string{onlyName}
+	}
 	secret, err := a.CreateToken(id, t)
 	if apperr.ExitOf(err) == apperr.ExitUsage {
 		return apperr.Hintf(err, "choose another name, or remove a token with ace token revoke NAME")
@@ -165,7 +190,7 @@ func runTokenCreate(ctx context.Context, a *command.Invocation, name, agent, onl
 	if t.Agent != "" {
 		_ = a.AgentsOf(id).Add(ctx, t.Agent) // otherwise the token's first call makes the name known
 	}
-	return a.Print(createdResult{newTokenResult(t, conversationName(ctx, id, t.Only), now), secret})
+	return a.Print(createdResult{newTokenResult(t, onlyName, now), secret})
 }
 
 // resolveConversation returns the ACE ID of a typed peer, or the address of a typed room.

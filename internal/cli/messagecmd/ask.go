@@ -46,6 +46,8 @@ that thread, print it and mark it as handled. The peer answers with ace reply.
 For a room, the answer is the first reply to the post, public or private.
 A question to a room wakes no agent or handler unless its text mentions a
 member, as in @bob or @bob+backend, or everybody with @all.
+If the other side writes without replying to the question, the command says so
+on standard error and keeps waiting.
 Without TEXT, or with "-", the question is read from standard input.
 
 Standard output has only the answer, with control characters escaped; --json has
@@ -167,12 +169,15 @@ func printAnswer(ctx context.Context, a *command.Invocation, s *app.Session, cop
 	if out := copies[0]; out.State == core.StatePendingApproval {
 		a.Warn("%sthe question %s", holdReason(out), view.NeedsApproval(s.IsAutomatic(), out.MessageID))
 	}
+	q.OnMeanwhile = func(m mailbox.Message) {
+		a.Warn("%s wrote meanwhile without replying to the question, and may have answered it that way: %s", termtext.Line(m.AuthorName()), s.Command("read "+m.MessageID))
+	}
 	answer, err := q.Wait(ctx)
 	if errors.Is(err, apperr.ErrDeadline) {
 		err = &apperr.StatusError{Status: apperr.ExitDeadline, Code: apperr.CodeDeadline, Err: fmt.Errorf("no answer within %s", a.Options.Timeout)}
 	}
 	if err != nil && ctx.Err() != nil && q.IsOpen() { // a timeout or a signal
-		return apperr.Hintf(err, "%s", noAnswerHint(context.WithoutCancel(ctx), s, q))
+		return apperr.Hintf(err, "%s", noAnswerHint(s, q))
 	}
 	if err != nil {
 		return err
@@ -214,11 +219,11 @@ func writeAnswer(a *command.Invocation, answer mailbox.Message) error {
 }
 
 // noAnswerHint says how far the question has come, and how to wait again.
-func noAnswerHint(ctx context.Context, s *app.Session, q *ask.Question) string {
+func noAnswerHint(s *app.Session, q *ask.Question) string {
 	out := q.Copies[0]
 	hint := fmt.Sprintf("%s; to wait again: %s", progressOf(out), s.Command("wait answer "+out.MessageID+" --timeout 10m"))
-	if id := q.Unrelated(ctx); id != "" {
-		hint = fmt.Sprintf("the peer has written outside the question's thread (%s); %s", s.Command("read "+id), hint)
+	if len(q.Meanwhile) > 0 {
+		hint = fmt.Sprintf("the other side has written outside the question's thread (%s); %s", s.Command("read "+q.Meanwhile[0].MessageID), hint)
 	}
 	return hint
 }

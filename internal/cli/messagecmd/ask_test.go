@@ -32,10 +32,10 @@ func TestAskPrintsOnlyItsAnswer(t *testing.T) {
 	first, firstID, thread := askBob(p, "staging?")
 	p.Start(nil, "ace", "--as", "alice", "listen", "--json") // takes over from the first, and precedes the second
 	second, secondID, _ := askBob(p, "production?")
-	p.Must("--as", "bob", "send", alice, "unrelated")
+	unrelated := p.Must("--as", "bob", "send", alice, "unrelated", "--jq", ".message_id")
 	p.Must("--as", "bob", "reply", secondID, "No.\x1b[2J")
 	p.Must("--as", "bob", "reply", firstID, "Yes.")
-	if out, log := first(0); out != "Yes.\n" || log != "" {
+	if out, log := first(0); out != "Yes.\n" || log != "" && !strings.Contains(log, unrelated) {
 		t.Errorf("the first question printed %q and %q", out, log)
 	}
 	if out, _ := second(0); !strings.HasPrefix(out, "No.") || strings.Contains(out, "\x1b") {

@@ -13,6 +13,8 @@ type Hook struct {
 	Env   map[string]string // variables that it needs; only OpenClaw has any
 	// Agent is the value of --agent, or "". It needs no quoting.
 	Agent string
+	// Remote says that the hook asks a server.
+	Remote bool
 }
 
 // hookWords and the client's name identify a hook of ace.
@@ -24,6 +26,9 @@ const WaitFlag = "--wait"
 // watchSeconds is the timeout of a hook that waits, 23 days. Without one, clients kill
 // it after minutes. A JavaScript timer overflows after 24.8 days.
 const watchSeconds = 2_000_000
+
+// checkSeconds limits how long an unresponsive server delays a prompt.
+const checkSeconds = 5
 
 type object = map[string]any
 
@@ -55,6 +60,10 @@ func (c Client) addClaudeHooks(root node, h Hook) error {
 		"rewakeSummary": "ACE mailbox", "rewakeMessage": "News:",
 	}
 	for _, event := range []string{"SessionStart", "UserPromptSubmit", "PostToolUse", "Stop"} {
+		hook := hook
+		if h.Remote && event == "UserPromptSubmit" { // Claude Code shows the user only the failure of a hook for which it waits
+			hook = object{"type": "command", "command": h.command() + neverBlocks, "timeout": checkSeconds}
+		}
 		if err := c.setHook(root, event, hook); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ package remotenews
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -14,6 +15,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -21,6 +23,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/base/backoff"
 	"github.com/ace-toolkit/ace/internal/mcp"
+	"github.com/ace-toolkit/ace/internal/mcp/clientconfig"
 )
 
 const (
@@ -31,11 +34,19 @@ const (
 	// firstRetry and maxRetry bound the pause after a failed request.
 	firstRetry, maxRetry = 250 * time.Millisecond, 5 * time.Second
 
+	// unreachableAfter is how long a server that has never answered may be restarting.
+	unreachableAfter = 2 * time.Minute
+
 	maxResponseBytes = 16 << 10
 )
 
 // Watcher announces the news of one token. It is not safe for concurrent use.
 type Watcher struct {
+	// Session is 32 hex digits that identify the run of the client, or "" for its latest one.
+	Session string
+	// GiveUp, if not nil, decides whether Wait fails for a problem that can end by itself.
+	GiveUp func(Problem) bool
+
 	url, token string
 	client     *http.Client
 	reached    bool // the server has answered before
@@ -64,7 +75,7 @@ func (w *Watcher) Announce(ctx context.Context, deliver func(news.Summary) error
 // Wait returns once it has delivered a notice, or ctx is cancelled. It retries for as long
 // as the server is unreachable, and fails if the server refuses the token.
 func (w *Watcher) Wait(ctx context.Context, deliver func(news.Summary) error) error {
-	for failures := 0; ; {
+	for failures, began := 0, time.Now(); ; {
 		r, err := w.post(ctx, request{WaitSeconds: waitSeconds})
 		switch {
 		case err == nil && r.News != nil:
@@ -74,7 +85,12 @@ func (w *Watcher) Wait(ctx context.Context, deliver func(news.Summary) error) er
 		case ctx.Err() == nil && !errors.Is(err, fault.RelayUnavailable):
 			return err
 		default:
-			failures++
+			if failures++; ProblemOf(err) == "" && !w.reached && time.Since(began) > unreachableAfter {
+				err = problemError{err, Unreachable}
+			}
+			if p := ProblemOf(err); p != "" && ctx.Err() == nil && w.GiveUp != nil && w.GiveUp(p) {
+				return err
+			}
 		}
 		if backoff.Sleep(ctx, backoff.Delay(failures, firstRetry, maxRetry)) != nil {
 			return context.Cause(ctx)
@@ -83,6 +99,7 @@ func (w *Watcher) Wait(ctx context.Context, deliver func(news.Summary) error) er
 }
 
 func (w *Watcher) deliver(ctx context.Context, r response, deliver func(news.Summary) error) error {
+	r.News.Confined = r.Confined
 	if err := deliver(*r.News); err != nil {
 		return err
 	}
@@ -99,12 +116,18 @@ type response struct {
 	ID    string
 	News  *news.Summary // nil if there is none
 	Error *struct{ Message, Hint string }
+	// Confined says that the token has one conversation.
+	Confined bool
 	// Untrusted is in every result of the server, and in no page of a proxy.
 	Untrusted []string
 }
 
 // post makes one request. A failure that a retry can fix has the code relay_unavailable.
 func (w *Watcher) post(ctx context.Context, body request) (response, error) {
+	if w.token == "" || strings.ContainsFunc(w.token, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return response{}, problemError{apperr.Hintf(apperr.Usagef("%s has no token, so new mail cannot wake the agent", clientconfig.TokenVariable),
+			"start the client with that variable set to the result of ace token create; if it is set, the client removes secrets from the environment of its hooks, and must allow this one"), NoToken}
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+time.Duration(body.WaitSeconds)*time.Second)
 	defer cancel()
 	text, _ := json.Marshal(body) // a string and a number always encode
@@ -112,10 +135,10 @@ func (w *Watcher) post(ctx context.Context, body request) (response, error) {
 	if err != nil {
 		return response{}, apperr.Usagef("%v", err)
 	}
-	r.Header = http.Header{"Authorization": {"Bearer " + w.token}, "Content-Type": {"application/json"}}
+	r.Header = http.Header{"Authorization": {"Bearer " + w.token}, "Content-Type": {"application/json"}, mcp.SessionHeader: {cmp.Or(w.Session, mcp.LatestSession)}}
 	answer, err := w.client.Do(r)
 	if errors.As(err, new(*tls.CertificateVerificationError)) && !w.reached { // later, it is more likely a captive portal
-		return response{}, apperr.Hintf(apperr.Usagef("%v", err), "to trust a private certificate authority: ace config set network.ca_file FILE")
+		return response{}, problemError{apperr.Hintf(apperr.Usagef("%v", err), "to trust a private certificate authority: ace config set network.ca_file FILE"), Unreachable}
 	}
 	if err == nil {
 		defer answer.Body.Close()
@@ -129,12 +152,18 @@ func (w *Watcher) post(ctx context.Context, body request) (response, error) {
 	case ok && status == http.StatusOK && decoded.Error == nil:
 		w.reached = true
 		return decoded, nil
+	case !ok && !w.reached && status < 500 && status != http.StatusRequestTimeout && status != http.StatusTooManyRequests:
+		return response{}, problemError{apperr.Hintf(fault.New(fault.RelayUnavailable, "%s is not a server of ace; it answered with the status %d", w.url, status),
+			"give ace mcp config --http the URL of ace api serve or ace mcp --http, and check that a proxy forwards to it"), WrongServer}
 	case !ok || decoded.Error == nil || status < 400 || status >= 500 || status == http.StatusTooManyRequests:
 		return response{}, unavailable(fmt.Errorf("%s answered with the status %d", w.url, status))
 	case status == http.StatusNotFound:
-		return response{}, apperr.Hintf(apperr.Usagef("the server has no notices at %s", w.url), "check the URL, or ask the owner to update ace and restart the server")
+		return response{}, problemError{apperr.Hintf(apperr.Usagef("the server has no notices at %s", w.url), "check the URL, or ask the owner to update ace and restart the server"), WrongServer}
+	case status == http.StatusUnauthorized:
+		return response{}, problemError{apperr.Hintf(fault.New(fault.NotPermitted, "the token is revoked, expired or for another server than %s, so new mail cannot wake the agent", w.url),
+			"check the URL, or get a new token from the owner and restart the client with it in %s", clientconfig.TokenVariable), Refused}
 	}
-	return response{}, apperr.Hintf(fault.New(fault.NotPermitted, "the server refused the request: %.200q", decoded.Error.Message), "the server advises: %.300q", decoded.Error.Hint)
+	return response{}, problemError{apperr.Hintf(fault.New(fault.NotPermitted, "the server refused the request: %.200q", decoded.Error.Message), "the server advises: %.300q", decoded.Error.Hint), Refused}
 }
 
 func unavailable(err error) error {

@@ -15,6 +15,16 @@ func ParentOf(pid int) int {
 	return int(info.Eproc.Ppid)
 }
 
+// StartOf returns a number that distinguishes a process from an earlier one with its ID, or 0 if
+// the system does not say.
+func StartOf(pid int) int64 {
+	info, err := unix.SysctlKinfoProc("kern.proc.pid", pid)
+	if err != nil {
+		return 0
+	}
+	return info.Proc.P_starttime.Nano()
+}
+
 // ArgumentsOf returns the command line of a process among other words, if the system says.
 func ArgumentsOf(pid int) []string {
 	line, _ := unix.SysctlRaw("kern.procargs2", pid)

@@ -56,6 +56,10 @@ func jsonCause(data []byte, syntax *wire.SyntaxError) (int, string) {
 		return syntax.Offset, "the text is not UTF-8; save it as UTF-8"
 	case rest == "":
 		return len(before), "the JSON is incomplete; it is cut off or lacks a closing quote or bracket"
+	case strings.HasPrefix(syntax.Rule, "control character") && (next == '\n' || next == '\r'):
+		return syntax.Offset, `a string has a raw line break; write it as \n, or add the missing closing quote`
+	case strings.HasPrefix(syntax.Rule, "control character") && next == '\t':
+		return syntax.Offset, `a string has a raw tab; write it as \t`
 	case bytes.HasSuffix(before, []byte(",")) && (next == '}' || next == ']'):
 		return len(before), fmt.Sprintf(`remove the comma before "%c"`, next)
 	case bytes.HasSuffix(before, []byte(`\`)):

@@ -1,0 +1,114 @@
+package mcp
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"unicode/utf8"
+
+	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/feature/agents"
+	"github.com/ace-toolkit/ace/internal/text/userinput"
+)
+
+const (
+	// maxFileBytes limits the files whose content a tool returns. An image of that size has less
+	// than 5 MB in base64.
+	maxFileBytes = 3 << 20
+	// maxFileReads limits the calls that have a whole file in memory.
+	maxFileReads = 2
+)
+
+// imageTypes are the types of the images that a tool returns.
+func imageTypes() []string { return []string{"image/png", "image/jpeg", "image/gif", "image/webp"} }
+
+// readFile returns a received text in parts, or an image, or else where to get the file. The
+// content decides which it is, because the sender chose the name and the media type.
+func (c *call) readFile(ctx context.Context) (r result, err error) {
+	f, err := c.receivedFile(ctx, "from")
+	if err != nil {
+		return r, c.explainFile(ctx, err)
+	}
+	_ = c.session.Agent(ctx).SetRead(ctx, agents.Mail{Peer: f.Peer, MessageID: f.MessageID}) // at worst, the owner is told that it is unread
+	r = newResult(object{"messageId": f.MessageID, "from": f.Peer, "fileName": f.Name, "size": f.Size, "sha256": f.SHA256, "text": nil}, "fileName", "text")
+	if c.caller.Name != "" {
+		r.members["url"] = c.options.PublicURL.String() + filesPath + "/" + f.MessageID + "?peer=" + url.QueryEscape(f.Peer)
+	}
+	if f.Size > maxFileBytes {
+		r.members["next"] = fmt.Sprintf("The file has more than %d MiB. %s", maxFileBytes>>20, c.howToFetch(f))
+		return r, nil
+	}
+	select {
+	case c.fileReads <- struct{}{}:
+		defer func() { <-c.fileReads }()
+	case <-ctx.Done():
+		return r, ctx.Err()
+	}
+	content := bytes.NewBuffer(make([]byte, 0, f.Size))
+	if err := c.files.Copy(ctx, f, content); err != nil {
+		return r, err
+	}
+	if kind := http.DetectContentType(content.Bytes()); slices.Contains(imageTypes(), kind) {
+		r.image = &sdk.ImageContent{Data: content.Bytes(), MIMEType: kind}
+		r.members["imageType"], r.untrusted = kind, append(r.untrusted, "image")
+		return r, nil
+	}
+	text := userinput.UTF8(content.Bytes())
+	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
+		r.members["next"] = "The file is neither a UTF-8 text nor an image. " + c.howToFetch(f)
+		return r, nil
+	}
+	return r, c.addTextPart(r, text)
+}
+
+// addTextPart adds as much of a text, from the argument offset, as the result may have.
+func (c *call) addTextPart(r result, text []byte) error {
+	offset := c.args.integer("offset", 0)
+	if offset > 0 && (offset >= len(text) || !utf8.RuneStart(text[offset])) {
+		return badArgument("use the nextOffset of the previous part", "no part of this file starts at offset %d", offset)
+	}
+	part := fittingPrefix(string(text[offset:]), max(int(c.budget())-encodedSize(r.members), minPartBytes))
+	if r.members["text"], r.members["nextOffset"] = part, offset+len(part); offset+len(part) == len(text) {
+		r.members["nextOffset"] = nil
+	}
+	return nil
+}
+
+// howToFetch tells the caller how to get a file whose content no result has.
+func (c *call) howToFetch(f core.File) string {
+	switch {
+	case c.caller.Name != "":
+		return "To download it, GET url from this server, with the Authorization header of your tool calls."
+	case c.options.Files != "":
+		return "Save it with the action save of ace_files."
+	}
+	return "Ask your owner to save it with: ace file save " + f.MessageID
+}
+
+// explainFile replaces the error for an ID that names no received file, if it names an own file or a
+// withdrawn post.
+func (c *call) explainFile(ctx context.Context, err error) error {
+	id := c.args.text("messageId")
+	if out, missing := c.sender.Outgoing(ctx, id); missing == nil && (c.caller.Only == "" || c.isQueuedHere(out)) {
+		return badArgument("ask its writer for the content, or to send it as a text", "the message %s is this identity's own, and only the content of a received file is kept", out.MessageID)
+	}
+	return c.explainWithdrawn(ctx, err, id)
+}
+
+func (c *call) confineFile(ctx context.Context, run runner) (result, error) {
+	if err := c.pinSender(ctx, "from"); err != nil {
+		return result{}, err
+	}
+	m, ok := c.receivedHere(ctx, c.args.text("messageId"), c.args.text("from"))
+	if !ok {
+		return result{}, c.explainFile(ctx, errNoMessage(ctx, "messageId"))
+	}
+	c.set("messageId", m.MessageID)
+	c.set("from", m.From)
+	return run(c, ctx)
+}

@@ -1,0 +1,60 @@
+package mcp
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestWhichSessionsRun(t *testing.T) {
+	at := func(seconds int) time.Time { return time.Unix(int64(seconds), 0) }
+	first, second := strings.Repeat("a", 32), strings.Repeat("b", 32)
+	for name, c := range map[string]struct {
+		working     bool // the last request of the first ends at 100
+		begins, now int  // of the second
+		want        bool
+	}{
+		"reconnecting":                  {false, 50, 109, true},
+		"killed while its hook waited":  {false, 50, 110, false},
+		"working in another window":     {true, 50, 399, true},
+		"silent for five minutes":       {true, 50, 400, false},
+		"started at the same time":      {true, 101, 109, true},
+		"replaced while it was working": {true, 101, 110, false},
+	} {
+		h := newHookSessions(at(0))
+		if allWait := h.leave(h.enter(first, at(1)), c.working, at(100)); allWait == c.working {
+			t.Errorf("%s: all hooks wait: %v", name, allWait)
+		}
+		if got := h.othersOf(h.enter(second, at(c.begins)), at(c.now)).runs(first); got != c.want {
+			t.Errorf("%s: the first runs: %v", name, got)
+		}
+		if got := h.enter(LatestSession, at(c.now)); got != second {
+			t.Errorf("%s: the latest session is %q", name, got)
+		}
+	}
+}
+
+func TestTextNamesOnlyWhatIsOffered(t *testing.T) {
+	o := offer{"ace_send": {"send"}, "ace_network": {"peers"}}
+	for text, want := range map[string]string{
+		"Send it. Start with ace_identity. Use ace_send.\nBe brief.":         "Send it. Use ace_send.\nBe brief.",
+		"nothing was queued; use the action connect of ace_network":          "nothing was queued",
+		"call ace_identity; wait with the action peers of ace_network":       "wait with the action peers of ace_network",
+		"Such as ace:text:1. ace_identity lists the types.":                  "Such as ace:text:1.",
+		"It is queued; see ace_outbox. Do not repeat it.":                    "It is queued. Do not repeat it.",
+		"use ace_inbox, or a token that starts with ace_mcp_; then ace_send": "then ace_send",
+	} {
+		if got := o.filter(text); got != want {
+			t.Errorf("%q gives %q", text, got)
+		}
+	}
+	for hint, want := range map[string]string{
+		"see ace_inbox": "correct the arguments, or tell your owner",
+		"nothing was queued; see ace room show team": "nothing was queued; for your owner: see ace room show team",
+		"ask the owner to run ace config check":      "ask the owner to run ace config check",
+	} {
+		if got := o.hint(hint); got != want {
+			t.Errorf("%q gives %q", hint, got)
+		}
+	}
+}
