@@ -137,9 +137,13 @@ func (c *call) search(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	return c.awaitMatches(ctx, warnings, func(ctx context.Context) (result, bool, error) {
-		return c.scan(ctx, func(from mailbox.Position, hit func(mailbox.Message) error) error {
+		r, found, err := c.scan(ctx, func(from mailbox.Position, hit func(mailbox.Message) error) error {
 			return c.session.Mailbox().Search(ctx, mailbox.Query{Filter: f, Cursor: from}, hit)
 		})
+		if err != nil || c.args.has("cursor") {
+			return r, found, err
+		}
+		return r, found, c.noteSharedMatches(ctx, r, f)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -62,4 +63,16 @@ func (c *call) timeline(ctx context.Context, roomID string, f mailbox.Filter) (r
 			return finish(nil)
 		}
 	}
+}
+
+// noteSharedMatches tells the caller of a search about the shared posts that match. They are no
+// messages, so the result only says where to read them.
+func (c *call) noteSharedMatches(ctx context.Context, r result, f mailbox.Filter) error {
+	hits, err := c.rooms().SearchShared(ctx, f)
+	hits = slices.DeleteFunc(hits, func(h rooms.SharedHit) bool { return c.caller.Only != "" && h.With().ID != c.caller.Only })
+	if len(hits) > 0 {
+		r.members["warning"] = fmt.Sprintf("shared posts that also match: %d; the newest is %s, in the events of the action conversation with from %s",
+			len(hits), hits[0].PostID, hits[0].Room.Name)
+	}
+	return err
 }

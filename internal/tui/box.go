@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/text/keymap"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
@@ -64,6 +65,7 @@ type readRequest struct {
 	window    mailbox.WindowQuery // with From 0, the entry chooses where it opens
 	style     bodyStyle
 	previous  page
+	anchor    rooms.Cursor // an event at which a room opens, or ""
 	transfers transfers
 	answered  map[mailbox.Position]mailbox.Message // see answeredIn
 	agents    map[agents.Mail]agents.Label

@@ -98,6 +98,7 @@ func TestReadMoreSharedPostsThanAPageHolds(t *testing.T) {
 		d.press("ctrl+u").settle()
 	}
 	d.see("note 0.")
+	d.press("esc", "/", "note 33", "enter").see("note 33.").press("enter").see("note 34.")
 }
 
 func TestMuteARoom(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
 	"github.com/ace-toolkit/ace/internal/tui/widget"
@@ -71,15 +72,25 @@ func (m *model) search(text string, f mailbox.Filter) {
 	a, l, pattern := m.account, &m.list, wordPattern(f.Words)
 	m.setList(list{box: l.box, query: text, filter: f, pattern: pattern, searching: true})
 	m.load(&l.loader, nil, func(ctx context.Context, s *app.Session) error {
-		return s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: maxHits}, func(msg mailbox.Message) error {
-			found := hit{msg, excerpt(msg, pattern)}
+		add := func(found entry) {
 			m.postFor(a, func() {
-				if ctx.Err() == nil {
+				if ctx.Err() == nil && len(l.entries) < maxHits {
 					l.entries = append(l.entries, found)
 				}
 			})
+		}
+		err := s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: maxHits}, func(msg mailbox.Message) error {
+			add(hit{msg, excerpt(msg, pattern)})
 			return nil
 		})
+		if err != nil {
+			return err
+		}
+		shared, err := rooms.Of(s).SearchShared(ctx, f)
+		for _, found := range shared[:min(len(shared), maxHits)] {
+			add(sharedHit{found, excerpt(found.Message, pattern)})
+		}
+		return err
 	}, func(err error) {
 		if l.stale, l.err, l.more = false, err, len(l.entries) == maxHits; l.more {
 			m.say(theme.Warn, fmt.Sprintf("These are the newest %d results. Add before:DATE for older ones.", maxHits))
@@ -158,3 +169,32 @@ func (h hit) actions(m *model) []action {
 	return slices.Concat(conversationOf(h.Message).writeActions(m),
 		m.fileActions(h.Message), m.filingActions(h.Folder), m.messageActions(h.Message), m.peerActions(h.With()))
 }
+
+// sharedHit is a search result that a member has shared. It is not in the mailbox, so it cannot be filed.
+type sharedHit struct {
+	rooms.SharedHit
+	excerpt string
+}
+
+func (h sharedHit) id() string { return "shared/" + h.PostID }
+
+func (h sharedHit) row() row {
+	r := messageRow(h.Message)
+	r.preview, r.state = draw.Text(theme.Content, h.excerpt), draw.Text(theme.Muted, rooms.StateShared)
+	return r
+}
+
+// read shows the room around the hit.
+func (h sharedHit) read(ctx context.Context, s *app.Session, r readRequest) (page, error) {
+	at, opening := eventPosition(h.Entry.Cursor), r.window.From == 0
+	if r.anchor = h.Entry.Cursor; opening {
+		r.window.From, r.window.To = at, at
+	}
+	p, err := conversationOf(h.Message).readWindow(ctx, s, r, 0)
+	if p.hit = at; opening {
+		p.start = at
+	}
+	return p, err
+}
+
+func (h sharedHit) actions(m *model) []action { return m.peerActions(h.With()) }

@@ -83,6 +83,8 @@ func (r readRequest) placeOf(ctx context.Context, s *app.Session, at mailbox.Pos
 		return rooms.Oldest, nil
 	case mailbox.Newest:
 		return rooms.Newest, nil
+	case eventPosition(r.anchor):
+		return r.anchor, nil
 	}
 	for _, item := range r.previous.messages {
 		if item.Position == at {

@@ -30,7 +30,7 @@ func (r Service) SearchShared(ctx context.Context, f mailbox.Filter) (hits []Sha
 	matches := f.Matcher()
 	var in room.Room
 	for _, ref := range refs {
-		p, found, err := r.s.Rooms().SharedPost(ctx, ref.PostID)
+		p, found, err := r.s.Rooms().SharedPost(ctx, ref.Ref)
 		if err == nil && in.ID != ref.RoomID {
 			in, _, err = r.s.Rooms().Find(ctx, ref.RoomID)
 		}
@@ -38,7 +38,7 @@ func (r Service) SearchShared(ctx context.Context, f mailbox.Filter) (hits []Sha
 			return nil, err
 		}
 		m := mailbox.Message{
-			MessageID: ref.PostID, PostID: ref.PostID, Peer: mailbox.Peer{ID: p.Sharer}, Room: mailbox.Room{ID: in.ID, Name: in.Name},
+			MessageID: ref.Ref, PostID: ref.Ref, Peer: mailbox.Peer{ID: p.Sharer}, Room: mailbox.Room{ID: in.ID, Name: in.Name},
 			Type: profile.TextType, InReplyTo: p.Answers, Body: profile.TextBody(p.Text), Damaged: p.Damaged,
 			At: ref.ReceivedAt, SentAt: p.WrittenAt, State: StateShared, Folder: mailbox.Inbox, Handled: true,
 		}
@@ -47,7 +47,7 @@ func (r Service) SearchShared(ctx context.Context, f mailbox.Filter) (hits []Sha
 		if !found || !matches(m) && (f.Peer != p.Author || !matches(asStated)) {
 			continue
 		}
-		e, err := r.entryOf(ctx, in, room.Entry{RoomID: in.ID, Kind: room.EntrySharedPost, Member: p.Author, At: p.WrittenAt, Ref: ref.PostID, Detail: p.Sharer})
+		e, err := r.entryOf(ctx, in, ref.Entry)
 		if err != nil {
 			return nil, err
 		}

@@ -81,19 +81,23 @@ func (r Posts) SharedPost(ctx context.Context, postID string) (p SharedPost, fou
 	return p, found, err
 }
 
-// SharedRef locates a shared post.
+// SharedRef is the entry of a shared post, with the time of its arrival.
 type SharedRef struct {
-	PostID, RoomID string
-	ReceivedAt     int64
+	Entry
+	ReceivedAt int64
 }
 
 // SharedPosts returns the shared posts of all rooms, the last to arrive first.
 func (r Posts) SharedPosts(ctx context.Context) (list []SharedRef, err error) {
-	var s SharedRef
+	s := SharedRef{Entry: Entry{Kind: EntrySharedPost}}
 	err = r.view(ctx, func(tx Tx) error {
 		list = nil
-		return tx.Rows("SELECT post_id, room, received_at FROM room_shared WHERE length(sealed) > 0 ORDER BY entry DESC /* scans: the user searches */", nil,
-			func() error { list = append(list, s); return nil }, &s.PostID, &s.RoomID, &s.ReceivedAt)
+		return tx.Rows(`SELECT e.at, e.member, e.seq, e.room, e.ref, e.detail, s.received_at FROM room_shared AS s CROSS JOIN room_entry AS e ON e.seq = s.entry
+			WHERE length(s.sealed) > 0 ORDER BY s.entry DESC /* scans: the user searches */`, nil, func() error {
+			s.Member, s.At = s.Place.Member, s.Place.Millis/1000
+			list = append(list, s)
+			return nil
+		}, &s.Place.Millis, &s.Place.Member, &s.Place.Seq, &s.RoomID, &s.Ref, &s.Detail, &s.ReceivedAt)
 	})
 	return list, err
 }
