@@ -15,8 +15,10 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/signin"
+	"github.com/ace-toolkit/ace/internal/feature/room"
 )
 
 // textarea returns the text in the page's only editor.
@@ -72,6 +74,28 @@ func TestCorrectionChangesOnlyWhatWasChanged(t *testing.T) {
 		b.settle()
 	}
 	bob.ExpectInbox(want...)
+}
+
+func TestApprovedPostReachesOnlyTheShownMembers(t *testing.T) {
+	t.Parallel()
+	team := apptest.Team(t, "bob", "alice")
+	bob, alice, ctx := team[0], team[1], t.Context()
+	alice.Restart(holdAgents)
+	in, err := rooms.Of(bob.Session).Find(ctx, "team")
+	apptest.Must(t, err)
+	carol := apptest.NewUser(t, bob.Relay(), "carol")
+	carol.JoinRoom(bob.RoomLink(in))
+	apptest.Settle(bob, carol) // alice has not heard of carol
+	_, err = send.New(agentOf(t, alice)).Send(ctx, send.Request{To: room.Address(in.ID), Body: profile.TextBody("for bob"), QueueOnly: true})
+	apptest.Must(t, err)
+	b := signedIn(t, alice, "")
+	b.open("/").expect(http.StatusOK, "bob").lacks("carol").decide("Approve", "Approved.")
+	b.settle()
+	apptest.Settle(alice, bob, carol)
+	write(t, alice.Session, "team", "for all")
+	apptest.Settle(alice, bob, carol)
+	bob.ExpectInbox("for bob", "for all")
+	carol.ExpectInbox("for all")
 }
 
 func TestApplyCorrection(t *testing.T) {
