@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -38,6 +39,9 @@ func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 	entry.LastError = string(fault.CodeOf(a.Err))
 	if !entry.Abandoned { // an entry abandoned meanwhile keeps its reason
 		entry.Reason = a.reason
+		if entry.SettledAt == 0 && errors.Is(a.Err, relayerr.ErrFull) {
+			entry.Reason = ReasonRelayFull
+		}
 	}
 	if a.isRelayed() {
 		entry.Relay = a.Relay

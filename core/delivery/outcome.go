@@ -60,6 +60,9 @@ func applyReceipt(e *store.OutboxEntry, b *ReceiptBody, current string, now int6
 		}
 	}
 	e.State, e.SettledAt, e.RemoteCode = b.Outcome, now, b.Code
+	if e.Reason == ReasonRelayFull { // an earlier attempt has arrived
+		e.Reason = ""
+	}
 	return receiptEffect{applied: true, commit: b.Outcome == OutcomeDelivered}
 }
 

@@ -7,6 +7,7 @@ const (
 	ReasonBlocked         = "peer_blocked"       // the message waits until the owner unblocks the peer
 	ReasonNoPermit        = "permit_missing"     // the message waits for a valid permit
 	ReasonClock           = "clock_refused"      // the message waits: the peer's relay and ours refuse the local clock
+	ReasonRelayFull       = "relay_full"         // the message waits until the disk of the peer's relay has room
 	ReasonOverBudget      = "over_budget"        // the message awaits approval because the policy's budget is used up
 	ReasonSecret          = "secret_found"       // the message awaits approval because it contains a secret
 	ReasonDenied          = "denied_by_owner"    // rejected: the owner denied it

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/relayapi"
 )
 
@@ -16,6 +17,12 @@ var (
 	// ErrBanned comes with relay_unavailable.
 	ErrBanned = errors.New("the relay's operator has banned your network")
 )
+
+// ErrRelayFull comes with relay_unavailable while the relay has no room for new data.
+var ErrRelayFull = relayerr.ErrFull
+
+// messageFull comes with rate_limited from our relay.
+const messageFull = "the relay's disk is full"
 
 // errRestored comes with relay_unavailable; see [relayapi.MessageRestored].
 var errRestored = errors.New("the relay's database has just been restarted or restored")
@@ -31,6 +38,8 @@ func operatorRefusal(code fault.Code, body []byte) error {
 		return ErrBanned
 	case code == fault.RelayUnavailable && message == relayapi.MessageRestored:
 		return errRestored
+	case code == fault.RelayUnavailable && message == messageFull:
+		return ErrRelayFull
 	}
 	return nil
 }

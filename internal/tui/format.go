@@ -2,6 +2,7 @@ package tui
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -126,7 +127,7 @@ func stateNote(msg mailbox.Message) string {
 	case msg.State == core.StateExpired, msg.State == core.StateAbandoned:
 		return "No receipt arrived, so the outcome is unknown."
 	case msg.State == core.StateQueued && msg.LastError != "":
-		return "Not sent yet: " + view.Cause(msg.LastError) + ". It will be retried."
+		return "Not sent yet: " + view.Cause(cmp.Or(msg.Reason, msg.LastError)) + ". It will be retried."
 	}
 	return ""
 }

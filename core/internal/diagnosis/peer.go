@@ -194,6 +194,9 @@ func (f *facts) readOutbox(tx *store.Tx, id string) (err error) {
 		return err
 	}
 	f.failed = last.LastError
+	if last.Reason == delivery.ReasonRelayFull {
+		f.failed = last.Reason
+	}
 	if f.failed == string(fault.NotPermitted) && f.Held.Valid {
 		attempts, err := tx.Attempts(last.MessageID)
 		if err != nil {

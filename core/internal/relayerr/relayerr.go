@@ -7,6 +7,9 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 )
 
+// ErrFull is the cause of a refusal by a relay whose disk is full.
+var ErrFull = errors.New("the relay's disk is full")
+
 // Remote returns the error code that the relay sent (07#errors), or "".
 func Remote(err error) string {
 	if f, ok := errors.AsType[*fault.Error](err); ok {

@@ -84,6 +84,7 @@ func Explanations() []Explanation {
 		{delivery.ReasonBlocked, "the message is waiting because you blocked the peer", "run ace contact unblock PEER, or cancel the message: ace outbox abandon MESSAGE_ID"},
 		{delivery.ReasonNoPermit, "the message is waiting for a valid permit from the peer", "wait for the peer to renew the permit, or run ace why PEER"},
 		{delivery.ReasonNoIdentity, "the message is waiting because your identity has no valid signing key", "create a new signing key: ace identity delegate"},
+		{delivery.ReasonRelayFull, "the message is waiting because the disk of the peer's relay is full", "ask the relay's operator to free some space; the message is retried"},
 		{delivery.ReasonClock, "the message is waiting because your relay and the peer's reject this machine's timestamps; this does not count as an attempt", SetClock},
 		{CodeInternal, "a bug in ace", "report the bug and include the report id"},
 		{HandlerFailed, "the handler of ace listen --exec failed, or was not found at startup", "check its output and ace inbox list --unhandled; a running listener retries automatically"},

@@ -20,6 +20,8 @@ func Cause(code string) string {
 		return "it waits until you and the recipient are connected"
 	case delivery.ReasonClock, string(fault.StaleTimestamp):
 		return "your clock differs from the relay's"
+	case delivery.ReasonRelayFull:
+		return "the relay's disk is full"
 	case delivery.ReasonOverBudget:
 		return "your agents have used up their budget"
 	case delivery.ReasonSecret:

@@ -94,6 +94,8 @@ func codeOfReason(reason string) fault.Code {
 		return fault.IdentityUnavailable
 	case delivery.ReasonClock:
 		return fault.RelayRejected
+	case delivery.ReasonRelayFull:
+		return fault.RelayUnavailable
 	}
 	return fault.Code(reason)
 }

@@ -130,3 +130,26 @@ func TestPostgresBesideRelease(t *testing.T) {
 	one.drain()
 	two.drain()
 }
+
+func TestSenderIsToldThatTheRelayIsFull(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewStage(t)
+	address := clitest.FreeAddress(t)
+	serve := []string{"ace", "relay", "serve", "--dev", "--data", filepath.Join(s.Dir, "store"), "--listen", address}
+	s.Env["ACE_ALLOW_LOOPBACK"] = "1"
+	roomy := startRelay(t, nil, nil, serve...)
+	s.Must("init", "--yes", "--name", "ann", "--relay", "http://"+address)
+	s.Must("init", "--yes", "--name", "bob", "--relay", "http://"+address, "--contact", "open", "--accept", "text")
+	bob := s.Must("--as", "bob", "identity", "show", "--jq", ".ace_id")
+	s.Must("--as", "ann", "connect", bob)
+	s.Must("--as", "bob", "pull")
+	s.Must("--as", "ann", "pull")
+	roomy.drain()
+	full := startRelay(t, []string{"ACE_RELAY_LIMITS_DISK_FLOOR=4000000000000000"}, nil, serve...)
+	defer full.drain()
+	s.Says(0, "disk is full", "--as", "ann", "send", bob, "hello")
+	s.Says(0, "relay_unavailable relay_full", "--as", "ann", "outbox", "list", "--jq", `.[] | "\(.last_error) \(.reason)"`)
+	if r := s.Try("--as", "ann", "why", bob); !strings.Contains(r.Out, "disk is full") {
+		t.Errorf("%+v", r)
+	}
+}
