@@ -97,7 +97,13 @@ func (a *App) WrongPassphrase(id *Identity, err error, pass []byte) error {
 	if a.usesSharedSource(id.Name) {
 		return apperr.WithHint(err, "the configured source is shared by all identities; give %s its own: %s", id.Name, a.CommandLine(id.Name, "config set passphrase.file FILE"))
 	}
-	return apperr.WithHint(err, "use the current passphrase of %s", id.Name)
+	return apperr.WithHint(err, "%s", a.PassphraseAdvice(id.Name))
+}
+
+// PassphraseAdvice returns the next step after a wrong passphrase.
+func (a *App) PassphraseAdvice(identity string) string {
+	return "use the current passphrase of " + identity + "; if you have forgotten it, the recovery key keeps your contacts and rooms, unless it has the same passphrase: " +
+		a.CommandLine(identity, "identity recover --next-root FILE --passphrase-lost")
 }
 
 // usesSharedSource reports whether an identity's passphrase comes from a configured file or

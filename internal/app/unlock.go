@@ -58,7 +58,7 @@ func (a *App) openAgentKey(ctx context.Context, id *Identity, ask func(context.C
 	defer clear(typed)
 	keys, err := id.Store.Unlock(typed, a.Now())
 	if errors.Is(err, keystore.ErrPassphrase) {
-		err = apperr.Hintf(err, "use the current passphrase of %s", id.Name) // the source is not the cause
+		err = apperr.Hintf(err, "%s", a.PassphraseAdvice(id.Name)) // the source is not the cause
 	}
 	return keys, a.WrongPassphrase(id, err, typed)
 }

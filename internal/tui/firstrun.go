@@ -116,6 +116,8 @@ func identityWarnings(id NewIdentity, askedForPassphrase bool) *draw.Doc {
 	}
 	if askedForPassphrase && len(id.Passphrase) == 0 {
 		warnings = append(warnings, "Without a passphrase, only file permissions protect your keys.")
+	} else if askedForPassphrase {
+		warnings = append(warnings, "The passphrase also protects the recovery key. If you forget it, you cannot get this identity back.")
 	}
 	if warnings == nil {
 		return nil

@@ -129,6 +129,8 @@ func (r Service) Hint(ctx context.Context, e Entry) string {
 	case e.Kind == room.EntryJoined:
 		in, _, _ := r.s.Rooms().Find(ctx, e.Room.ID) // it is only advice
 		return r.HowToShare(ctx, in, e.Member.ID)
+	case e.Kind == room.EntryOwner && e.Member.Own:
+		return r.howToGetCodes(ctx, e.Room.Name)
 	case e.Kind == room.EntryShared && e.Details.Other == r.s.ACEID():
 		return "To read them: " + r.s.Command("room read "+e.Room.Name)
 	}

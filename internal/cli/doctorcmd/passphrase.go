@@ -147,7 +147,7 @@ func describeSource(s config.PassphraseSource) string {
 func (c *checkup) reportKeys(s *app.Session, err error, pass []byte) {
 	switch {
 	case errors.Is(err, fault.IdentityUnavailable) && pass != nil:
-		c.failed(severityProblem, "keys", err).advise("use the current passphrase; if it is lost, recover with the recovery key: ace identity recover --next-root FILE")
+		c.failed(severityProblem, "keys", err).advise("%s", c.PassphraseAdvice(c.name))
 	case err != nil && c.condition != nil && (c.condition.Emptied || c.condition.Damage != "" || c.condition.Unread != nil) && errors.Is(err, fault.StorageFailed):
 		// examineStore has reported this.
 	case err != nil:

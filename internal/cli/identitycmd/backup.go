@@ -57,7 +57,8 @@ By default a backup has only the keys, the key event log and the settings. Add
 --include store to keep rooms, contacts and messages. This works while
 ace listen runs.
 
-The content of files is never included; save those with ace file save.
+The content of files is never included. Before you give up this machine, save
+the received files with ace file save --all.
 
 Prekeys are never included, so a stolen backup cannot decrypt recorded traffic.
 Messages that are still in the outbox are marked expired in the backup, so that
@@ -132,11 +133,10 @@ func (r backupResult) Render(p *view.Page) {
 	if r.Keys == keysSealed {
 		sentence(p, "the keys were not checked; to check them, pass their passphrase with --passphrase-file")
 	}
-	if slices.Contains(r.Includes, "store") {
-		sentence(p, "the content of files is not included; keep the ones that you need with ace file save")
-	} else {
+	if !slices.Contains(r.Includes, "store") {
 		sentence(p, "this backup has no rooms, contacts or messages; to keep them, create one with --include store")
 	}
+	sentence(p, "the content of files is not included; to take the received ones to another machine, first run ace --as %s file save --all in an empty folder", termtext.Line(r.Name))
 }
 
 func newBackupResult(path string, c *keystore.BackupContents, keys string, held *store.Contents) backupResult {

@@ -17,9 +17,9 @@ import (
 
 func newIdentityDestroyCmd(a *command.Invocation) *cobra.Command {
 	var confirmed string
-	var unregister, dry bool
+	var unregister, leave, dry bool
 	c := &cobra.Command{
-		Use:   "destroy NAME [--unregister]",
+		Use:   "destroy NAME [--unregister] [--leave-rooms]",
 		Short: "Permanently delete an identity",
 		Long: `Erase an identity's keys and delete its messages, contacts and settings. Its
 public key event log stays, and the local name cannot be used again.
@@ -30,12 +30,16 @@ old copies of erased files.
 --unregister first removes the identity and its waiting messages from the relay.
 Otherwise the relay keeps them until they expire.
 
+The command first names the rooms that the identity is in, and offers to leave
+them. Transfer a room that you own beforehand, with ace room transfer.
+
 To confirm, type the name at the prompt, or pass --yes and --confirm NAME.`,
 		Example:           "  ace identity destroy old --unregister",
 		ValidArgsFunction: a.Complete(1, command.IdentityValues),
 	}
 	f := c.Flags()
 	f.BoolVar(&unregister, "unregister", false, "unregister from the relay first")
+	f.BoolVar(&leave, "leave-rooms", false, "leave all rooms first")
 	f.StringVar(&confirmed, "confirm", "", "with --yes, repeat the `NAME` to destroy")
 	f.BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, 1, []any{destroyedResult{}, destroyPlan{}}, func(ctx context.Context, args []string) error {
@@ -46,9 +50,20 @@ To confirm, type the name at the prompt, or pass --yes and --confirm NAME.`,
 		if dry {
 			return planDestroy(a, id, unregister)
 		}
+		d := &departure{a: a, id: id, unregister: unregister, leave: leave}
+		defer d.close()
+		d.nameRooms(ctx)
 		if err := a.ConfirmName(ctx, "Permanently destroy the identity "+id.Name+"?", id.Name, localName(confirmed)); err != nil {
 			return err
 		}
+		if err := d.offerToLeave(ctx); err != nil {
+			return err
+		}
+		a.IO.CatchSignals()
+		if err := d.run(ctx); err != nil {
+			return err
+		}
+		d.close()
 		return runIdentityDestroy(ctx, a, id, unregister)
 	})
 }
@@ -100,12 +115,6 @@ func planDestroy(a *command.Invocation, id *app.Identity, unregister bool) error
 }
 
 func runIdentityDestroy(ctx context.Context, a *command.Invocation, id *app.Identity, unregister bool) error {
-	a.IO.CatchSignals()
-	if unregister {
-		if _, err := unregisterIdentity(ctx, a, id); err != nil {
-			return apperr.WithHint(err, "nothing was destroyed; to skip the relay, omit --unregister")
-		}
-	}
 	now := a.Now()
 	// A running listener has the keys in memory and would keep using them.
 	release, err := a.LockListeners(id)

@@ -262,7 +262,11 @@ func create(ctx context.Context, a *command.Invocation, o initOptions, s config.
 	}
 	inKeyring := o.keyring || a.WantsKeyring(o.name)
 	typed := !hasPassphraseSource(a, o.name) // reading ACE_PASSPHRASE removes it
-	pass, err = newPassphrase(ctx, a, o.name, inKeyring)
+	choose := newPassphrase
+	if o.forPairing { // nextPassphrase does not ask
+		choose = newSharedPassphrase
+	}
+	pass, err = choose(ctx, a, o.name, inKeyring)
 	if err != nil {
 		return nil, nil, "", err
 	}

@@ -15,6 +15,19 @@ const keyringUsage = "keep the passphrase in the operating system's keyring"
 
 // newPassphrase returns the passphrase of a new identity, or nil for none.
 func newPassphrase(ctx context.Context, a *command.Invocation, name string, inKeyring bool) ([]byte, error) {
+	return choosePassphrase(ctx, a, name, inKeyring, func() ([]byte, error) { return a.AskNewPassphrase(ctx, "the identity "+name) })
+}
+
+// newSharedPassphrase is [newPassphrase] for an identity whose recovery key gets the same one.
+// Its notice avoids the word "passphrase", which scripts wait for before they type.
+func newSharedPassphrase(ctx context.Context, a *command.Invocation, name string, inKeyring bool) ([]byte, error) {
+	return choosePassphrase(ctx, a, name, inKeyring, func() ([]byte, error) {
+		a.Say("What you type next also protects the recovery key. If you forget it, you cannot get this identity back.")
+		return a.AskNewPassphrase(ctx, "the identity "+name+" and its recovery key")
+	})
+}
+
+func choosePassphrase(ctx context.Context, a *command.Invocation, name string, inKeyring bool, ask func() ([]byte, error)) ([]byte, error) {
 	pass, err := a.Passphrase(ctx, name)
 	switch {
 	case err != nil || pass != nil:
@@ -22,7 +35,7 @@ func newPassphrase(ctx context.Context, a *command.Invocation, name string, inKe
 	case inKeyring:
 		return keyring.Generate(), nil
 	case a.Interactive() && !a.Flags.Yes && a.ConfiguredSource(name).Source != config.SourceNone:
-		if pass, err = a.AskNewPassphrase(ctx, "the identity "+name); err != nil || pass != nil {
+		if pass, err = ask(); err != nil || pass != nil {
 			return pass, err
 		}
 	}

@@ -42,6 +42,12 @@ func nextRootInfo(ctx context.Context, path string) (aceID string, encrypted boo
 	return aceID, encrypted, apperr.Hintf(err, "--next-root needs a complete copy of the newest recovery key file, readable only by you")
 }
 
+// startAgain is the advice for a user who cannot open the recovery key.
+const startAgain = "unless you chose another, that is the passphrase that the identity had when the key was made. " +
+	"Without it, the identity cannot be recovered. To start again, ask each room's owner for a new link, " +
+	"and run ace --as NEW_NAME join LINK and ace identity use NEW_NAME. " +
+	"For a room that you own, ask a member to run ace room create NAME --members-of ROOM"
+
 // open decrypts the next root. pass is the identity's passphrase, the fallback.
 func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.State, pass []byte) (*openedNextRoot, error) {
 	_, encrypted, err := nextRootInfo(ctx, n.file)
@@ -62,7 +68,7 @@ func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.St
 		return nil, err
 	}
 	if o.seed, err = readNextRoot(ctx, n.file, log, o.pass); err != nil && encrypted {
-		return nil, apperr.WithHint(err, "use the newest recovery key, and pass its passphrase with --next-root-passphrase-file, -fd or -command")
+		return nil, apperr.WithHint(err, "use the newest recovery key, and pass its passphrase with --next-root-passphrase-file, -fd or -command; %s", startAgain)
 	}
 	return o, apperr.WithHint(err, "pass the newest recovery key of this identity with --next-root")
 }

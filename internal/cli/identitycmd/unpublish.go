@@ -91,6 +91,10 @@ func unregisterIdentity(ctx context.Context, a *command.Invocation, id *app.Iden
 		return unpublishedResult{}, err
 	}
 	defer s.Close()
+	return unregisterSession(ctx, a, s)
+}
+
+func unregisterSession(ctx context.Context, a *command.Invocation, s *app.Session) (unpublishedResult, error) {
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
 	was, err := s.Endpoint().Unregister(ctx)

@@ -108,6 +108,9 @@ and invitations stop working, and only the new owner can hand the room back.`,
 				if risk := rooms.Of(s).TransferRisk(ctx, in, peer); risk != "" {
 					a.Warn("%s", risk)
 				}
+				for _, line := range rooms.Of(s).RelayDependence(ctx, in, name) {
+					a.Warn("%s", line)
+				}
 				if err := a.Confirm(ctx, "Make "+name+" the owner of "+in.Name+"? You cannot undo that."); err != nil {
 					return err
 				}
@@ -142,6 +145,9 @@ The owner of a room with other members must first run ace room transfer.`,
 				return err
 			}
 			if in.State == room.Joined {
+				for _, line := range rooms.Of(s).RelayDependence(ctx, in, "") {
+					a.Warn("%s", line)
+				}
 				question := "Leave " + in.Name + "? To return, you need a new invitation."
 				if risk := rooms.Of(s).PostsAtRisk(ctx, in); risk != "" {
 					question = "Note that " + risk + ". " + question

@@ -1,0 +1,12 @@
+package app
+
+import "context"
+
+// Settle makes a session from [App.Unlock] what [App.OpenAs] returns. It closes s if it fails.
+func (a *App) Settle(ctx context.Context, s *Session) (*Session, error) {
+	if id := s.Identity(); s.Relay() == "" && !a.UsesMesh(id) {
+		s.Close()
+		return nil, ErrNoRelay(id)
+	}
+	return a.settled(ctx, s, true)
+}
