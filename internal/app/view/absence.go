@@ -13,7 +13,7 @@ func AbsenceNotice(a store.Absence) string {
 		return fmt.Sprintf("Your data comes from a backup, so messages and posts %s may be missing. Those that had not been delivered may still come.", days(a))
 	}
 	return fmt.Sprintf("You were away for more than a week, so messages and posts %s may be missing. They may still come when their senders next run ace; "+
-		"a private message that has expired must be sent again.", days(a))
+		"if a private message has expired, its sender must retry it.", days(a))
 }
 
 // AbsenceInRoom is the entry for an absence in the timeline of a room. It never says that the
