@@ -40,7 +40,7 @@ func Explanations() []Explanation {
 		{"replay_horizon", "the packet is too old for the recipient to rule out a replay", "no action is needed; the sender retries with a new timestamp"},
 		{"invalid_kel", "the key event log is malformed or has no usable signing key", "do not trust the identity until its owner publishes a valid log"},
 		{"kel_conflict", "the key event log contradicts the one already known for this identity", "ask the peer over another channel which log is theirs. If the identity is yours and you did not change its keys elsewhere, run ace identity recover"},
-		{"unknown_peer", "the peer is not registered at that relay, or has been offline for more than a week, so that its descriptor has expired", "check the address, or ask the peer to run ace publish"},
+		{"unknown_peer", "the peer is not registered at that relay, or has been offline for more than a week", "check the address, or ask the peer to run ace publish"},
 		{"not_registered", "the identity is not registered at the relay", "run ace publish"},
 		{"not_permitted", "the peer has not accepted you as a contact, or does not accept requests from strangers", "run ace connect PEER, or ace why PEER if you already have; if the peer is closed to strangers, one of you must invite the other: ace contact invite PEER -o FILE"},
 		{"relay_rejected", "the relay refused the request", "look up the relay's error code: ace explain CODE"},
