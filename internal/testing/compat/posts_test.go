@@ -1,6 +1,7 @@
 package compat_test
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -30,11 +31,16 @@ func TestStoredPostsBecomeRecords(t *testing.T) {
 		for _, out := range sent {
 			posts[profile.TextOf(out.Body)] = out
 		}
+		// Later releases hold a post for all members if they hold it for one.
+		partlyHeld, forCarolStates := filepath.Base(filepath.Dir(string(r))) == "d338760", "pending_approval pending_approval"
+		if partlyHeld {
+			forCarolStates = "pending_approval relayed"
+		}
 		for text, want := range map[string]string{
 			"A delivered post":      "delivered delivered",
 			"A half-delivered post": "delivered relayed",
 			"A held post":           "pending_approval pending_approval",
-			"A post held for Carol": "pending_approval relayed",
+			"A post held for Carol": forCarolStates,
 		} {
 			var states []string
 			for _, c := range posts[text].Copies {
@@ -46,8 +52,10 @@ func TestStoredPostsBecomeRecords(t *testing.T) {
 		}
 
 		forCarol := room.Lead(posts["A post held for Carol"]).MessageID
-		if _, err := alice.ApproveEdited(ctx, forCarol, profile.TextBody("Another text")); err == nil {
-			t.Error("a post that Bob may have was edited")
+		if partlyHeld {
+			if _, err := alice.ApproveEdited(ctx, forCarol, profile.TextBody("Another text")); err == nil {
+				t.Error("a post that Bob may have was edited")
+			}
 		}
 		_, err = alice.Approve(ctx, forCarol)
 		check(t, err)
