@@ -189,12 +189,13 @@ func (w *world) excuse(n, other *node) (member, cause string) {
 	mine, _ := n.Members.Find(n.Self)
 	absent := slices.IndexFunc(w.nodes[:], func(n node) bool { return n.absent })
 	awaitsAnswer := other.Status != Joined && listed.Joined > own.Joined
+	inviter := slices.IndexFunc(w.nodes[:], func(n node) bool { return other.joins[n.id] != 0 && (n.absent || n.restored || n.Status != Joined) })
 	switch {
 	case n.voidBy != "" || other.voidBy != "":
 		return cmp.Or(n.voidBy, other.voidBy), "has voided a proof that one of the two needed"
-	case awaitsAnswer && absent >= 0 && other.joins[absent] != 0:
-		return names[absent], "has admitted a former member, and never returns to answer it"
-	case awaitsAnswer && (other.restored || w.restoredInviterOf(other)):
+	case awaitsAnswer && inviter >= 0:
+		return names[inviter], "has admitted a former member, and is gone or restored before its answer arrives"
+	case awaitsAnswer && other.restored:
 		return other.Self, "has joined again, and a restore has lost that join"
 	case absent >= 0 && w.nodes[absent].endedBy(mine) != nil && !other.Members.Has(n.Self) && other.endedBy(mine) == nil:
 		return names[absent], "never returns, and only it has the proof of a departure"
@@ -202,9 +203,4 @@ func (w *world) excuse(n, other *node) (member, cause string) {
 		return w.restorer(), "has restored a backup in a room that was transferred"
 	}
 	return "", ""
-}
-
-// restoredInviterOf reports whether an identity waits for the answer of one that has restored a backup.
-func (w *world) restoredInviterOf(n *node) bool {
-	return slices.ContainsFunc(w.nodes[:], func(inviter node) bool { return inviter.restored && n.joins[inviter.id] != 0 })
 }
