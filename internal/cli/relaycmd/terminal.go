@@ -30,7 +30,7 @@ func printReady(a *command.Invocation, ready view.RelayReady) error {
 type readyText view.RelayReady
 
 func (r readyText) Render(p *view.Page) {
-	p.Line("The relay %s is ready. Press Ctrl-C to stop it.", r.URL)
+	p.Line("relay %s is ready; press Ctrl-C to stop it", r.URL)
 	p.Row("data", r.Data)
 	if r.Fingerprint != "" {
 		p.Row("full address", r.URL+"#"+r.Fingerprint)
