@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs BenchmarkRoom of this checkout and of the release d338760 in turns.
+# Runs BenchmarkRoom of this checkout and of the release b1182884 in turns.
 # Compare cpu-ms/post, cpu-ms/join-at-50 and requests/idle-pull.
 #
 #   bench/rooms.sh [ROUNDS]
@@ -8,9 +8,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-git archive d338760 | tar -x -C "$work"
-cp internal/feature/room/bench_test.go "$work/internal/room/"
-go test -C "$work" -vet=off -c -o "$work/release.test" ./internal/room
+git archive b1182884 | tar -x -C "$work"
+go test -C "$work" -vet=off -c -o "$work/release.test" ./internal/feature/room
 go test -vet=off -c -o "$work/checkout.test" ./internal/feature/room
 
 for _ in $(seq "${1:-1}"); do

@@ -291,7 +291,7 @@ func TestAWithdrawalThatOvertakesItsPostIsRemembered(t *testing.T) {
 
 	w.must(bob.FeatureHost().Update(t.Context(), func(tx *feature.Tx) error {
 		_, err := tx.Exec(`WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000)
-			INSERT INTO room_withdrawal SELECT NULL, i, ?1, 'author', '', ?1, 0, 0, '' FROM n`, ann.ACEID())
+			INSERT INTO room_withdrawal SELECT NULL, i, ?1, 'author', '', ?1, 0, 0, '', '' FROM n`, ann.ACEID())
 		return err
 	}))
 	ann.sendWithdrawal(bob, room.Post{Room: draft.Room, ID: strings.Repeat("f", 16)}, ann, "author")
