@@ -30,14 +30,18 @@ type NewIdentity struct {
 // askForIdentity opens the form of the first run.
 func (m *model) askForIdentity() {
 	name := cmp.Or(m.startup.name, m.app.Options.Identity, "default")
+	asks := !m.app.Options.Passphrase.Given() && m.app.ConfiguredSource(name).Source == "" && m.options.Getenv("ACE_PASSPHRASE") == ""
+	recovery := "The recovery key gets the identity back after theft or loss. Save it on removable storage if you can."
+	if asks {
+		recovery += " It needs the passphrase too."
+	}
 	intro := draw.Paragraph(theme.Plain, "Peers leave messages for you at your relay. If you were given a link, paste it as the relay. A handle is your permanent name there.").Gap().
-		Text(theme.Plain, "The recovery key gets the identity back after theft or loss. Save it on removable storage if you can.")
+		Text(theme.Plain, recovery)
 	f := &widget.Form{Title: "Create your identity", Verb: "create", Intro: intro, AskToDiscard: true}
 	f.Add("Relay", cmp.Or(m.app.Options.Relay, m.app.Config().Identities[name].Relay, m.app.Config().Relay, m.app.Options.RegistrationCode.Relay()), "https://relay.example, or a link").
 		AddOptionalSecret("Registration code", "only for a private relay").
 		Add("Handle", "", "such as alice (optional)").
 		Add("Recovery key", m.app.RecoveryPath(name), "")
-	asks := !m.app.Options.Passphrase.Given() && m.app.ConfiguredSource(name).Source == "" && m.options.Getenv("ACE_PASSPHRASE") == ""
 	if asks {
 		f.AddSecret("Passphrase").AddSecret("Repeat it")
 	}
@@ -116,8 +120,6 @@ func identityWarnings(id NewIdentity, askedForPassphrase bool) *draw.Doc {
 	}
 	if askedForPassphrase && len(id.Passphrase) == 0 {
 		warnings = append(warnings, "Without a passphrase, only file permissions protect your keys.")
-	} else if askedForPassphrase {
-		warnings = append(warnings, "The passphrase also protects the recovery key. If you forget it, you cannot get this identity back.")
 	}
 	if warnings == nil {
 		return nil
