@@ -1,0 +1,158 @@
+package journey
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// timeline returns the entries of ace room read, by word.
+func (p *person) timeline(room string) map[string]entry {
+	entries := map[string]entry{}
+	for _, e := range query[[]entry](p, "room", "read", room, "--limit", "0") {
+		if _, repeated := entries[e.word()]; repeated && e.word() != "" {
+			p.w.report("arrival", "a post is shown twice", "%s has %s twice in %s", p, e.word(), room)
+		}
+		entries[e.word()] = e
+	}
+	delete(entries, "")
+	return entries
+}
+
+// view is what one front end shows of a room.
+type view struct {
+	name, text string
+	hasIDs     bool
+}
+
+// compareViews checks that all front ends show the same posts and counts. Some of them receive
+// messages, so a post counts only if ace room read agrees on it before and after.
+func (p *person) compareViews(room string) {
+	id := p.showRoom(room).ID
+	if id == "" {
+		return
+	}
+	p.stopAPI()
+	before := p.timeline(room)
+	p.compareCounts(room)
+	var found strings.Builder
+	for _, e := range query[[]entry](p, "search", "word") {
+		if e.Room == room {
+			fmt.Fprintln(&found, e.word(), e.id())
+		}
+	}
+	views := []view{{"ace search", found.String(), true}}
+	arguments := fmt.Sprintf(`{"action": "conversation", "from": %q, "limit": 50, "maxBytes": 500000}`, room)
+	if text, ok := p.callMCP("", "ace_inbox", arguments); ok {
+		views = append(views, view{"MCP", text, true})
+	}
+	if token := p.createToken("viewer"); token != "" && p.startAPI() {
+		text, _ := p.callAPI(token, "ace_inbox", arguments)
+		views = append(views, view{"the API", text, true})
+	}
+	p.stopAPI()
+	p.run("token", "revoke", "viewer", "--yes")
+	if b := p.openPage(); b != nil {
+		b.get("conversations")
+		b.get("activity")
+		views = append(views, view{"the page", b.readRoom(id), false})
+		b.stop()
+	}
+	views = append(views, view{"the TUI", p.readInTUI(room), false}, view{"the terminal", p.run("room", "read", room, "--limit", "0").out, false})
+	after := p.timeline(room)
+	for _, m := range p.w.messages {
+		e, was := before[m.word]
+		if _, is := after[m.word]; was != is || m.room != room {
+			continue
+		}
+		for _, v := range views {
+			switch shown := strings.Contains(v.text, m.word); {
+			case was && !shown:
+				p.w.report("agreement", v.name+" lacks a post", "ace room read shows %s to %s in the state %s", m.word, p, e.State)
+			case shown && !was && m.withdrawer == nil && !m.deleted[p]:
+				p.w.report("agreement", v.name+" has an additional post", "ace room read does not show %s to %s", m.word, p)
+			case shown && was && v.hasIDs && !strings.Contains(v.text, e.id()):
+				p.w.report("agreement", v.name+" has another ID", "%s has %s as %s", p, m.word, e.id())
+			}
+		}
+		if was && e.State != "shared" && e.id() != m.id {
+			p.w.report("agreement", "members have different IDs", "%s is %s for %s, and %s for its author", m.word, e.id(), p, m.id)
+		}
+	}
+}
+
+type roomCount struct {
+	Name   string
+	Unread int
+}
+
+func (p *person) compareCounts(room string) {
+	listed, unhandled := query[[]roomCount](p, "room", "list"), query[[]json.RawMessage](p, "inbox", "list", "--unread", "--in", "all", "--limit", "0")
+	status := query[struct {
+		Unread int
+		Rooms  []roomCount
+	}](p, "status")
+	if !slices.Equal(listed, query[[]roomCount](p, "room", "list")) {
+		return // a post has arrived meanwhile
+	}
+	for _, r := range status.Rooms {
+		if !slices.Contains(listed, r) {
+			p.w.report("agreement", "the unread counts of a room differ", "%s: status has %v, and room list %v", p, r, listed)
+		}
+	}
+	if again := query[[]json.RawMessage](p, "inbox", "list", "--unread", "--in", "all", "--limit", "0"); len(again) == len(unhandled) && status.Unread != len(unhandled) {
+		p.w.report("agreement", "the counts of unhandled messages differ", "%s: status has %d, and inbox list %d", p, status.Unread, len(unhandled))
+	}
+}
+
+var membersDiffer = regexp.MustCompile(`(?i)may be out of date|list.* differ|warning:`)
+
+// checkMembersAgree checks that two members who list each other have the same owner and members.
+func (w *world) checkMembersAgree() {
+	if !w.happened(0, nil, departure, restore, membership) {
+		return
+	}
+	for _, room := range roomNames {
+		views := map[*person]roomView{}
+		for _, p := range w.people {
+			if p.seat(room).asked {
+				views[p] = p.showRoom(room)
+			}
+		}
+		for a, mine := range views {
+			for b, theirs := range views {
+				if mine.State != "member" || !mine.has(b) || w.describe(mine) == w.describe(theirs) {
+					continue
+				}
+				// Somebody who has ended a contact does not hear of changes through it.
+				if w.happened(0, a, endContact) || w.happened(0, b, endContact) || w.endedContactWith(a) || w.endedContactWith(b) {
+					continue
+				}
+				warns := func(p *person) bool { return p.wasTold(w.step, membersDiffer, "room show "+room) }
+				if !w.happened(0, nil, restore) || !warns(a) && !warns(b) {
+					w.report("agreement", "members disagree about a room", "%s: %s has %s, but %s has %s", room, a, w.describe(mine), b, w.describe(theirs))
+				}
+			}
+		}
+	}
+}
+
+func (w *world) endedContactWith(p *person) bool {
+	return slices.ContainsFunc(w.events, func(e event) bool { return e.cause == endContact && e.other == p })
+}
+
+// describe lists the members of a room, with a star for the owner.
+func (w *world) describe(v roomView) string {
+	text := strconv.Quote(v.State)
+	for _, p := range w.people {
+		if p.id == v.Owner {
+			text += " *" + p.name
+		} else if v.has(p) {
+			text += " " + p.name
+		}
+	}
+	return text
+}

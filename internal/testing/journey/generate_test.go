@@ -1,0 +1,90 @@
+package journey
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// swarm chooses the actions of one journey and their weights. It turns off about half of the
+// features, because common actions would otherwise keep rare states away.
+func swarm(random *rand.Rand) (actions []*action) {
+	for i, feature := range features() {
+		if i > 0 && random.IntN(2) == 0 {
+			continue
+		}
+		factor := 1 << random.IntN(3)
+		if i == 0 {
+			factor = 2
+		}
+		for _, a := range feature {
+			actions = append(actions, slices.Repeat([]*action{a}, factor*a.weight)...)
+		}
+	}
+	return actions
+}
+
+// generate runs the journey of a seed. A step depends on the outputs of the steps before it.
+func (s *site) generate(t *testing.T, seed uint64, length int) (steps []step, violations []violation) {
+	w, random := s.open(t), rand.New(rand.NewPCG(seed, 0))
+	defer w.close()
+	actions := swarm(random)
+	for len(steps) < length {
+		a := actions[random.IntN(len(actions))]
+		for range 12 { // few arguments are possible for some actions
+			if next := w.randomStep(random, a); w.do(next) {
+				steps = append(steps, next)
+				break
+			}
+		}
+	}
+	w.finish()
+	return steps, w.violations
+}
+
+func (w *world) randomStep(random *rand.Rand, a *action) step {
+	s := step{a, map[string]string{}}
+	for _, name := range placeholder.FindAllString(a.line, -1) {
+		switch values := fixedValues[name]; name {
+		case "{new}":
+			s.args[name] = fmt.Sprint("word", 101+len(w.messages))
+		case "{word}":
+			s.args[name] = fmt.Sprint("word", 101+random.IntN(max(1, len(w.messages))))
+		default:
+			s.args[name] = values[random.IntN(len(values))]
+		}
+	}
+	return s
+}
+
+// replay runs those of the steps that are possible, and returns them.
+func (s *site) replay(t *testing.T, steps []step) (done []step, violations []violation) {
+	w := s.open(t)
+	defer w.close()
+	for _, next := range steps {
+		if w.do(next) {
+			done = append(done, next)
+		}
+	}
+	w.finish()
+	return done, w.violations
+}
+
+// shrink removes steps as long as a violation of the same kind remains, in at most budget replays.
+// The order of goroutines differs between replays, so it repeats the last pass until that removes nothing.
+func (s *site) shrink(t *testing.T, steps []step, v violation, budget int) ([]step, violation) {
+	for size, removed := (len(steps)+1)/2, true; budget > 0 && (removed || size > 0); size /= 2 {
+		size, removed = max(size, 1), false
+		for end := len(steps); end > 0 && budget > 0; end -= size {
+			budget--
+			start := max(0, end-size)
+			done, violations := s.replay(t, slices.Concat(steps[:start], steps[end:]))
+			if i := slices.IndexFunc(violations, func(found violation) bool { return found.kind() == v.kind() }); i >= 0 {
+				steps, v, removed = done, violations[i], true
+				end = min(end, len(steps)+size)
+			}
+		}
+	}
+	return steps, v
+}
