@@ -2,7 +2,7 @@
 
 export CGO_ENABLED ?= 0
 
-.PHONY: all build dist test test-full race lint fuzz gen cover bench bench-relay bench-pipeline bench-files crash soak soak-node sim interop
+.PHONY: all build dist test test-full race lint fuzz gen cover bench bench-relay bench-pipeline bench-files crash soak soak-node sim journeys interop
 
 all: build lint test
 
@@ -83,6 +83,11 @@ soak-node:
 SEEDS ?= 2000
 sim:
 	go test ./internal/testing/sim -count=1 -run 'TestSim$$' -seeds $(SEEDS) -seed $(SEED) -timeout 0 -v
+
+# Runs generated histories of a team through the commands, tools and pages.
+journeys: SEEDS = 300
+journeys:
+	go test ./internal/testing/journey -count=1 -run 'TestJourneys$$' -seeds $(SEEDS) -seed $(SEED) -timeout 0 -v
 
 # Tests ace against the JavaScript implementation that comes with the specification.
 interop:

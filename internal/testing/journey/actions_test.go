@@ -147,6 +147,7 @@ func canInviteContact(c call) bool { return haveMet(c) && canInvite(c) }
 func joinByLink(c call) {
 	link := joinLink.FindString(c.who.run("room", "invite", c.room, "--people", "1", "--no-wait").out)
 	if link != "" {
+		c.w.note(membership, c.other, nil)
 		c.other.seat(c.room).ask()
 		c.other.run("join", link, "--display-name", c.other.name, "--yes", "--no-wait")
 	}
@@ -189,8 +190,8 @@ func roomActions() [][]*action {
 	}
 	ownsWithOther := func(c call) bool { return bothAreMembers(c) && isOwner(c) }
 	return [][]*action{{
-		{line: "{who} admits {other} to {room} with a link", weight: 8, cause: membership, uses: "room invite, join", when: canInvite, run: func(c call) { joinByLink(c); admit(c) }},
-		{line: "{other} uses a link of {who} to {room}", weight: 2, cause: membership, when: canInvite, run: joinByLink},
+		{line: "{who} admits {other} to {room} with a link", weight: 8, uses: "room invite, join", when: canInvite, run: func(c call) { joinByLink(c); admit(c) }},
+		{line: "{other} uses a link of {who} to {room}", weight: 2, when: canInvite, run: joinByLink},
 		{line: "{who}$ ace room share {room} {other} --last 50", weight: 5, when: bothAreMembers, run: share},
 	}, {
 		{line: "{who}$ ace room withdraw <{word}>", weight: 8, when: mayWithdraw, run: withdraw},

@@ -37,7 +37,7 @@ func (p *person) compareViews(room string) {
 	}
 	p.stopAPI()
 	before := p.timeline(room)
-	p.compareCounts(room)
+	unread := p.compareCounts(room)
 	var found strings.Builder
 	for _, e := range query[[]entry](p, "search", "word") {
 		if e.Room == room {
@@ -55,14 +55,26 @@ func (p *person) compareViews(room string) {
 	}
 	p.stopAPI()
 	p.run("token", "revoke", "viewer", "--yes")
-	if b := p.openPage(); b != nil {
-		b.get("conversations")
+	rows := map[string]string{} // the room in each list of conversations, before anything marks it as seen
+	b := p.openPage()
+	if b != nil {
+		defer b.stop()
 		b.get("activity")
+		rows["the page"] = regexp.MustCompile(`(?s)<a href="[^"]*/room/` + id + `.*?</li>`).FindString(b.get("conversations"))
+	}
+	row, text := p.readInTUI(room)
+	rows["the TUI"], views = row, append(views, view{"the TUI", text, false})
+	if b != nil {
 		views = append(views, view{"the page", b.readRoom(id), false})
 		b.stop()
 	}
-	views = append(views, view{"the TUI", p.readInTUI(room), false}, view{"the terminal", p.run("room", "read", room, "--limit", "0").out, false})
+	views = append(views, view{"the terminal", p.run("room", "read", room, "--limit", "0").out, false})
 	after := p.timeline(room)
+	for name, row := range rows {
+		if count := newCount(row); row != "" && count != unread && unread >= 0 && len(before) == len(after) {
+			p.w.report("agreement", name+" has another unread count", "%s: ace room list has %d, but it has %d", p, unread, count)
+		}
+	}
 	for _, m := range p.w.messages {
 		e, was := before[m.word]
 		if _, is := after[m.word]; was != is || m.room != room {
@@ -89,14 +101,24 @@ type roomCount struct {
 	Unread int
 }
 
-func (p *person) compareCounts(room string) {
+var newBadge = regexp.MustCompile(`(\d+)(?:<span class="spoken">)? new`)
+
+func newCount(row string) (count int) {
+	if match := newBadge.FindStringSubmatch(row); match != nil {
+		count, _ = strconv.Atoi(match[1]) // it has only digits
+	}
+	return count
+}
+
+// compareCounts compares the commands' counts. It returns the room's unread posts, or -1 if that changes meanwhile.
+func (p *person) compareCounts(room string) int {
 	listed, unhandled := query[[]roomCount](p, "room", "list"), query[[]json.RawMessage](p, "inbox", "list", "--unread", "--in", "all", "--limit", "0")
 	status := query[struct {
 		Unread int
 		Rooms  []roomCount
 	}](p, "status")
 	if !slices.Equal(listed, query[[]roomCount](p, "room", "list")) {
-		return // a post has arrived meanwhile
+		return -1
 	}
 	for _, r := range status.Rooms {
 		if !slices.Contains(listed, r) {
@@ -106,6 +128,10 @@ func (p *person) compareCounts(room string) {
 	if again := query[[]json.RawMessage](p, "inbox", "list", "--unread", "--in", "all", "--limit", "0"); len(again) == len(unhandled) && status.Unread != len(unhandled) {
 		p.w.report("agreement", "the counts of unhandled messages differ", "%s: status has %d, and inbox list %d", p, status.Unread, len(unhandled))
 	}
+	if i := slices.IndexFunc(listed, func(r roomCount) bool { return r.Name == room }); i >= 0 {
+		return listed[i].Unread
+	}
+	return -1
 }
 
 var membersDiffer = regexp.MustCompile(`(?i)may be out of date|list.* differ|warning:`)

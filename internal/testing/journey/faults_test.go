@@ -12,6 +12,7 @@ import (
 
 func faultActions() [][]*action {
 	relaysAreUp := func(c call) bool { return c.w.relaysAreUp() }
+	isEarly := func(c call) bool { return c.w.offset.Load() < 30*day } // a post waits for 90 days
 	tampering := func(how string, tamper func([]inboxEntry) []inboxEntry) *action {
 		return &action{line: "{who}$ ace pull  # the relay " + how, weight: 2, cause: lyingRelay, run: func(c call) {
 			c.w.setRelays(func(r *relay) { r.tamper = tamper })
@@ -20,9 +21,12 @@ func faultActions() [][]*action {
 		}}
 	}
 	return [][]*action{{
-		{line: "{days} days pass without {who}", weight: 3, cause: absence, when: func(c call) bool {
-			return c.w.offset.Load() < 30*day // the promises hold for an absence of 90 days
-		}, run: passDays},
+		{line: "{days} days pass without {who}", weight: 2, cause: absence, when: isEarly, run: passDays},
+		{line: "{other} writes {new} to {room}, and {days} days pass without {who}", weight: 2, cause: absence,
+			when: func(c call) bool { return isEarly(c) && bothAreMembers(c) }, run: func(c call) {
+				c.other.write(&message{word: c.args["{new}"], room: c.room}, false, func() bool { return c.other.run("send", c.room, c.args["{new}"]).ok() })
+				passDays(c)
+			}},
 		{line: "a night passes", weight: 2, run: func(c call) { c.w.advance(15 * hour) }},
 	}, {
 		{line: "{who} makes a backup", weight: 4, uses: "identity backup create",

@@ -225,9 +225,10 @@ func (p *person) postInTUI(room, word string) bool {
 	return false // the TUI has no exit status for one message
 }
 
-// readInTUI returns what the TUI prints for a room, or "" if no mailbox lists the room.
-func (p *person) readInTUI(room string) (text string) {
-	row := regexp.MustCompile(`(?m)^(\d+)\. ` + room + `, `)
+// readInTUI returns the TUI's row of a room, and what it prints for that row. Both are "" if no
+// mailbox lists the room.
+func (p *person) readInTUI(room string) (listed, text string) {
+	row := regexp.MustCompile(`(?m)^(\d+)\. ` + room + `, .*`)
 	lookIn, pages := []string{"more", "more", "archive", "more"}, 0
 	p.useTUI(func(printed string) (line string) {
 		if pages > 0 {
@@ -237,7 +238,7 @@ func (p *person) readInTUI(room string) (text string) {
 			return "more"
 		}
 		if match := row.FindStringSubmatch(printed); match != nil {
-			pages = 1
+			listed, pages = match[0], 1
 			return match[1]
 		}
 		if len(lookIn) > 0 {
@@ -245,5 +246,5 @@ func (p *person) readInTUI(room string) (text string) {
 		}
 		return line
 	})
-	return text
+	return listed, text
 }

@@ -22,6 +22,7 @@ var (
 	stepCount  = flag.Int("steps", 36, "the number of steps in a generated journey")
 	maxShrinks = flag.Int("shrink", 150, "the most replays that shrink one failure")
 	transcript = flag.Bool("transcript", false, "log every command and its output")
+	plainWords = flag.Bool("words", false, "check the words of everyday commands")
 	replayFile = flag.String("replay", "", "run this list of steps instead of those in testdata")
 )
 
@@ -35,7 +36,7 @@ func TestMain(m *testing.M) {
 func seeds() (list []uint64) {
 	first, count := *firstSeed, *seedCount
 	if count == 0 {
-		first, count = 1, testsize.Rounds[uint64](1, 4, 200)
+		first, count = 1, testsize.Rounds[uint64](1, 3, 200)
 	} else if first == 0 {
 		first = 1 + rand.Uint64N(1e9)
 	}

@@ -157,7 +157,7 @@ func (w *world) finish() {
 	// These checks cost as much as several steps, so they cover only whom the last event affected.
 	p := w.people[len(w.messages)%len(w.people)]
 	if n := len(w.events); n > 0 {
-		p = cmp.Or(w.events[n-1].other, w.events[n-1].who, p)
+		p = cmp.Or(w.events[n-1].who, p)
 	}
 	p.compareViews("team")
 	for _, other := range w.people {
