@@ -23,7 +23,7 @@ var withoutAction = map[string]string{
 		relay backup, relay migrate, relay reset, relay restore, relay install, relay uninstall`,
 	"It needs a service manager, a keyring, an editor or another program, which the whole process would share.": `service install,
 		service install api, service install web, service status, service status api, service status web, service uninstall,
-		service uninstall api, service uninstall web, unlock, lock, identity passphrase, config edit, mcp config, mcp hook, wake set, wake clear`,
+		service uninstall api, service uninstall web, service renew, unlock, lock, identity passphrase, config edit, mcp config, mcp hook, wake set, wake clear`,
 	"It belongs to the mesh, whose links follow the system's clock.": `mesh peers, mesh serve, mesh status,
 		custody config, custody erase, custody export, custody list, custody show, custody status, custody verify`,
 	"It only waits, which the tests of timers cover.": `wait answer, wait contact, wait message, wait peer, wait receipt, wait registered, wait relay`,
