@@ -192,6 +192,7 @@ func roomActions() [][]*action {
 	return [][]*action{{
 		{line: "{who} admits {other} to {room} with a link", weight: 8, uses: "room invite, join", when: canInvite, run: func(c call) { joinByLink(c); admit(c) }},
 		{line: "{other} uses a link of {who} to {room}", weight: 2, when: canInvite, run: joinByLink},
+		{line: "{who}$ ace room invite {room} --people 2 --no-wait  # nobody uses the link", weight: 1, when: isOwner},
 		{line: "{who}$ ace room share {room} {other} --last 50", weight: 5, when: bothAreMembers, run: share},
 	}, {
 		{line: "{who}$ ace room withdraw <{word}>", weight: 8, when: mayWithdraw, run: withdraw},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
@@ -74,6 +75,7 @@ type finding struct{ Code, Severity, Message, Fix, Advice string }
 
 // followDoctor runs the commands that ace doctor gives, until it has no warning with a command.
 func (p *person) followDoctor() {
+	refused := map[string]bool{} // by fix
 	for round := 0; ; round++ {
 		findings := query[struct{ Findings []finding }](p, "doctor").Findings
 		findings = slices.DeleteFunc(findings, func(f finding) bool { return f.Severity == "ok" || f.Severity == "info" })
@@ -84,11 +86,12 @@ func (p *person) followDoctor() {
 			case f.Fix == "" && f.Advice == "":
 				p.w.report("advice", "doctor gives no next step for "+f.Code, "%s: %s", p, f.Message)
 			case f.Fix == "":
+			case refused[f.Fix] && p.w.endedContactWith(p): // a block is secret, so only the fix can report it
 			case round == 3:
 				p.w.report("advice", "the fix does not end the warning "+f.Code, "%s: %s (%s)", p, f.Message, f.Fix)
 			default:
 				fixable = true
-				p.run(append(splitWords(f.Fix)[1:], "--yes")...)
+				refused[f.Fix] = p.run(append(splitWords(f.Fix)[1:], "--yes")...).status == apperr.ExitNotAllowed
 			}
 		}
 		if !fixable {

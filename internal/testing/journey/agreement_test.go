@@ -157,6 +157,9 @@ func (w *world) checkMembersAgree() {
 				if w.happened(0, a, endContact) || w.happened(0, b, endContact) || w.endedContactWith(a) || w.endedContactWith(b) {
 					continue
 				}
+				if b.hasLostRoom(room) {
+					continue
+				}
 				warns := func(p *person) bool { return p.wasTold(w.step, membersDiffer, "room show "+room) }
 				if !w.happened(0, nil, restore) || !warns(a) && !warns(b) {
 					w.report("agreement", "members disagree about a room", "%s: %s has %s, but %s has %s", room, a, w.describe(mine), b, w.describe(theirs))
@@ -164,6 +167,13 @@ func (w *world) checkMembersAgree() {
 			}
 		}
 	}
+}
+
+// hasLostRoom reports whether the person has restored a backup from before entering a room, was
+// warned, and is not left waiting for its owner. Only a new link repairs that.
+func (p *person) hasLostRoom(room string) bool {
+	return room != "" && p.w.happened(0, p, restore) && p.showRoom(room).ID == "" && p.wasTold(0, mayBeMissing, "status") &&
+		!strings.Contains(p.run("status").out, "waiting for its owner")
 }
 
 func (w *world) endedContactWith(p *person) bool {

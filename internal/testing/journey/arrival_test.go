@@ -98,6 +98,9 @@ func (w *world) checkMissingCopy(m *message, to *person, state string) {
 	if !separated && (readerLostIt || w.happened(m.step, to, absence)) {
 		to.checkToldOfGap(m)
 	}
+	if to.hasLostRoom(m.room) {
+		return
+	}
 	switch state {
 	case "delivered":
 		if !readerLostIt && !separated {

@@ -22,7 +22,6 @@ var (
 	stepCount  = flag.Int("steps", 36, "the number of steps in a generated journey")
 	maxShrinks = flag.Int("shrink", 150, "the most replays that shrink one failure")
 	transcript = flag.Bool("transcript", false, "log every command and its output")
-	plainWords = flag.Bool("words", false, "check the words of everyday commands")
 	replayFile = flag.String("replay", "", "run this list of steps instead of those in testdata")
 )
 

@@ -125,7 +125,7 @@ func (p *person) start(c *process) result {
 	p.checkSecrecy(line, r.out+r.err)
 	if !c.piped {
 		p.hear(line, r.out+r.err)
-		if c.agent == "" && *plainWords {
+		if c.agent == "" {
 			p.w.checkWords(c.args, r.out+r.err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 var everydayCommands = []string{
 	"init", "join", "pair", "status", "pull", "send", "ask", "reply", "read", "search", "inbox", "outbox", "room", "file", "tui",
 	"archive", "trash", "restore", "ack", "unack", "contact", "why", "agent", "token", "publish", "listen", "identity backup",
+	"doctor", "maintain", "identity show", "identity delegate",
 }
 
 var (

@@ -170,7 +170,11 @@ func (w *world) finish() {
 // settle lets everybody run ace at growing intervals, until the promises that need time hold.
 func (w *world) settle() {
 	before := len(w.violations)
-	for _, pause := range []int64{2 * minute, 2 * hour, day, 2 * day, 5 * day} {
+	pauses := []int64{2 * minute, 2 * hour, day, 2 * day, 5 * day}
+	if w.happened(0, nil, endContact, departure) { // a withdrawal counts as unconfirmed after 30 days
+		pauses = append(pauses, slices.Repeat([]int64{6 * day}, 5)...)
+	}
+	for _, pause := range pauses {
 		w.violations = w.violations[:before]
 		w.advance(pause)
 		w.pullAll(nil)
