@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/feature"
 )
 
 // A pairing uses ordinary contact packets (05#flow). Their note is
@@ -148,7 +149,10 @@ func (in *incoming) redeem(tx *store.Tx, row store.Contact, link Pairing, name s
 		link.Peer, link.PeerName, link.State = from, name, PairingAnswering
 	case link.Peer == from && admitted: // a repeated request
 		in.accept = true
-		return in.admit(tx, row)
+		if err := in.admit(tx, row); err != nil || !link.ForRoom {
+			return err
+		}
+		return in.n.features.Changed(tx, from, feature.StillJoining, in.now)
 	case link.State == PairingExpired || link.State == PairingCancelled || link.State == PairingDeclined && link.Peer == from:
 		in.refusal = link.State
 		return nil

@@ -57,6 +57,9 @@ const (
 	Unblocked
 	Revoked // by the owner or by [Contacts.End]
 	Joining // the owner has used a link of the peer
+	// StillJoining means that an admitted peer has repeated its request with a room's link that it has
+	// already used. The owner has decided nothing new.
+	StillJoining
 )
 
 // Pairing is a link, one used place of a link, or a join.

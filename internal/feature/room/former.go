@@ -38,6 +38,8 @@ func (tx txn) contactChanged(peer string, change feature.ContactChange) error {
 		return tx.Run("UPDATE room_member SET introduce_at = ? WHERE peer = ? AND NOT gone", tx.Now, peer)
 	case feature.Joining: // the link may expire before the next review
 		return tx.restartGrace(peer)
+	case feature.StillJoining:
+		return tx.repeatAdmission(peer)
 	}
 	return tx.unmark(peer)
 }

@@ -225,6 +225,17 @@ func (tx txn) addUsedLink(room string, place feature.Pairing) error {
 	return tx.Run("UPDATE room_member SET links = ?, reported = 0 WHERE room = ? AND peer = ?", strings.Join(links, " "), room, place.Peer)
 }
 
+// repeatAdmission sends the roster again to a present member that still waits for the answer to its
+// join, for example because it has restored a backup from before that answer.
+func (tx txn) repeatAdmission(peer string) error {
+	rooms, err := tx.Texts(`SELECT room FROM room_member JOIN room ON id = room
+		WHERE peer = ? AND NOT gone AND links <> '' AND state = 'member'`, peer)
+	for i := 0; err == nil && i < len(rooms); i++ {
+		err = tx.apply(rooms[i], roster.Compare{With: peer, InFull: true})
+	}
+	return err
+}
+
 // Invite offers a contact membership. A member is also sent the roster again, which repairs a
 // member that has lost the room or follows another owner.
 //
