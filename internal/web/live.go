@@ -38,7 +38,7 @@ func (r *request) awaitChange() error {
 			waiting = false
 		case <-check.C:
 			_, err := r.authenticate()
-			waiting = err == nil && !r.server.isLocked()
+			waiting = err == nil && !r.server.IsLocked()
 		}
 	}
 	cancel()

@@ -166,9 +166,9 @@ func (s *Server) Attach(session *app.Session) (detach func()) {
 	}
 }
 
-// isLocked reports whether ace lock has closed the page. An identity that has since lost its
+// IsLocked reports whether ace lock has closed the page. An identity that has since lost its
 // passphrase is never locked.
-func (s *Server) isLocked() bool {
+func (s *Server) IsLocked() bool {
 	if !s.identity.SignIns().IsLocked() {
 		return false
 	}
@@ -178,7 +178,7 @@ func (s *Server) isLocked() bool {
 
 // use returns the open identity, or nil while it is locked. The caller calls users.Done on it.
 func (s *Server) use() *attachment {
-	if s.isLocked() {
+	if s.IsLocked() {
 		return nil
 	}
 	s.mu.Lock()

@@ -64,7 +64,7 @@ func (c Credentials) hash() string { return hash(c.Prefix + " " + c.Cookie) }
 type document struct {
 	Version  int      `json:"version"`
 	Site     Site     `json:"site"`             // of the server that started last
-	Locked   bool     `json:"locked,omitempty"` // by ace lock, since that server started
+	Locked   bool     `json:"locked,omitempty"` // by ace lock, until ace unlock
 	Links    []Record `json:"links"`
 	Sessions []Record `json:"sessions"`
 }

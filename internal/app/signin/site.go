@@ -37,7 +37,7 @@ func (f File) Reserve(site Site, now int64) (release func() error, err error) {
 		return nil, err
 	}
 	err = f.change(now, func(d *document) error {
-		d.Site, d.Locked = site, false
+		d.Site = site
 		return nil
 	})
 	if err != nil {
@@ -63,12 +63,13 @@ func (f File) Running(now int64) (site Site, ok bool, err error) {
 	return Site{}, false, lock.Release()
 }
 
-// SetLocked closes or opens the page of a running server, and reports whether one runs.
-func (f File) SetLocked(locked bool, now int64) (running bool, err error) {
-	if _, running, err = f.Running(now); !running {
-		return false, err
+// SetLocked closes or opens the page. The state outlasts the server, which may restart with a
+// passphrase source. It does nothing if no server has ever run, because nobody has a session then.
+func (f File) SetLocked(locked bool, now int64) error {
+	if d, err := f.read(now); err != nil || d.Site.Origin == "" || d.Locked == locked {
+		return err
 	}
-	return true, f.change(now, func(d *document) error {
+	return f.change(now, func(d *document) error {
 		d.Locked = locked
 		return nil
 	})

@@ -82,16 +82,17 @@ func runLock(a *command.Invocation) error {
 	return a.Print(lockResult{id.Name, log.ACEID(), changed, pageLocked})
 }
 
-// lockPage closes the page of a running ace web, and reports whether it has.
+// lockPage closes the page of ace web, and reports whether that affects a running server.
 func lockPage(a *command.Invocation, id *app.Identity) (bool, error) {
 	encrypted, err := id.Store.Encrypted()
 	if err != nil {
 		return false, err
 	}
+	_, running, _ := id.SignIns().Running(a.Now()) // it only chooses the output
 	if encrypted {
-		return id.SignIns().SetLocked(true, a.Now())
+		return running, id.SignIns().SetLocked(true, a.Now())
 	}
-	if _, running, _ := id.SignIns().Running(a.Now()); running {
+	if running {
 		a.Warn("the web page stays open, because %s has no passphrase; to sign every browser out: %s", view.Identity(id.Name), a.CommandLine(id.Name, "web revoke --all"))
 	}
 	return false, nil

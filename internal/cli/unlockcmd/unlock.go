@@ -119,7 +119,7 @@ func runUnlock(ctx context.Context, a *command.Invocation, timeout time.Duration
 	if err != nil {
 		return unavailable(a, id.Name, err)
 	}
-	if _, err := id.SignIns().SetLocked(false, a.Now()); err != nil {
+	if err := id.SignIns().SetLocked(false, a.Now()); err != nil {
 		a.Warn("the web page stays locked: %v", err)
 	}
 	r.EndsAtLogout, r.otherLogin = effect.EndsAtLogout, effect.OtherLogin

@@ -131,6 +131,9 @@ func run(ctx context.Context, a *command.Invocation, o options) error {
 			served = server.Serve(ctx, l)
 		})
 		a.Say("The page is served at %s.", address.Location(""))
+		if server.IsLocked() {
+			a.Warn("ace lock has closed the page; to open it, run %s", a.CommandLine(id.Name, "unlock"))
+		}
 		if o.noLink {
 			return nil
 		}

@@ -143,4 +143,20 @@ func TestServerFollowsLockAndUnlock(t *testing.T) {
 	if !shows(t, c, home, "Nothing waits")() {
 		t.Error("ace unlock has not opened the page again")
 	}
+
+	// The lock holds for later servers that have a passphrase source, even if none ran meanwhile.
+	server.Signal(syscall.SIGTERM)
+	server.Ends(apperr.ExitOK)
+	p.Must("--as", "carol", "lock")
+	server = p.Launch(nil, "ace", "--as", "carol", "web", "--http", "127.0.0.1:0", "--passphrase-file", passphrase)
+	server.Prints(`/sign-in/\w+\n`)
+	c, home = signIn(t, server.Out.String())
+	if !shows(t, c, home, "Your identity is locked")() {
+		t.Error("a restart has opened the page")
+	}
+	p.Eventually("the server names ace unlock", func() bool { return strings.Contains(server.Log.String(), "carol unlock") })
+	p.Must("--as", "carol", "unlock", "--passphrase-file", passphrase)
+	if !shows(t, c, home, "Nothing waits")() {
+		t.Error("ace unlock has not opened the page of the new server")
+	}
 }
