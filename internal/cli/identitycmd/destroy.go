@@ -47,12 +47,13 @@ To confirm, type the name at the prompt, or pass --yes and --confirm NAME.`,
 		if err != nil {
 			return err
 		}
-		if dry {
-			return planDestroy(a, id, unregister)
-		}
 		d := &departure{a: a, id: id, unregister: unregister, leave: leave}
 		defer d.close()
 		d.nameRooms(ctx)
+		if dry {
+			d.close() // an open store has temporary files
+			return planDestroy(a, id, unregister)
+		}
 		if err := a.ConfirmName(ctx, "Permanently destroy the identity "+id.Name+"?", id.Name, localName(confirmed)); err != nil {
 			return err
 		}

@@ -22,6 +22,8 @@ func TestDestroyNamesRoomsAndOffersToLeave(t *testing.T) {
 	p := clitest.NewRoom(t)
 	p.Says(apperr.ExitDeclined, "room transfer team MEMBER", "identity", "destroy", "alice")
 	p.Says(apperr.ExitNotAllowed, "nothing was destroyed", "identity", "destroy", "alice", "--leave-rooms", "--yes", "--confirm", "alice")
+	p.Says(apperr.ExitOK, "room transfer team MEMBER", "identity", "destroy", "alice", "--dry-run")
+	p.Must("identity", "destroy", "eve", "--dry-run", "--leave-rooms")
 	p.Says(apperr.ExitDeclined, "member of the room team", "identity", "destroy", "eve")
 	p.Must("identity", "destroy", "eve", "--leave-rooms", "--unregister", "--yes", "--confirm", "eve")
 	p.Must("--as", "bob", "pull")
