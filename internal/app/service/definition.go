@@ -5,11 +5,13 @@ import (
 	"maps"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
 	sd "github.com/ace-toolkit/ace/internal/app/systemd"
 	"github.com/ace-toolkit/ace/internal/app/view"
+	"github.com/ace-toolkit/ace/internal/text/secretscan"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
@@ -113,12 +115,28 @@ func showFlag(name, value string) string {
 	case name == "--passphrase-command":
 		return name + " (hidden)"
 	case name == "--webhook":
-		if u, err := url.Parse(value); err == nil {
-			return name + " " + termtext.Line(u.Scheme+"://"+u.Host) + "/xxxxx"
-		}
-		return name + " (hidden)"
+		return name + " " + termtext.Line(hideURL(value))
 	}
 	return showWords(name, value)
+}
+
+// hideURL returns a URL without its credentials, its path and its query.
+func hideURL(text string) string {
+	u, err := url.Parse(text)
+	if err != nil || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") { // the host may be a part of a password
+		return "(hidden)"
+	}
+	return u.Scheme + "://" + u.Host + "/xxxxx"
+}
+
+// hideSecrets returns an argument of a handler without what its URLs may contain. It hides all of
+// an argument that has an Authorization header or a known kind of secret.
+func hideSecrets(word string) string {
+	word = regexp.MustCompile(`\w+://[^\s'"]+`).ReplaceAllStringFunc(word, hideURL)
+	if strings.Contains(strings.ToLower(word), "authorization:") || secretscan.First([]byte(word)).Kind != "" {
+		return "(hidden)"
+	}
+	return word
 }
 
 func showWords(words ...string) string {
@@ -168,7 +186,11 @@ func (d Definition) Handler() string {
 	if webhook, ok := d.find("--webhook"); ok {
 		return webhook.shown
 	}
-	return showWords(d.handler...)
+	var words []string
+	for _, word := range d.handler {
+		words = append(words, hideSecrets(word))
+	}
+	return showWords(words...)
 }
 
 // Flags returns the flags that the user has chosen and the handler, for a terminal.

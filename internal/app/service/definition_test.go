@@ -49,6 +49,8 @@ func TestChanges(t *testing.T) {
 		{"listen --notify", "listen --notify", ""},
 		{"listen --notify --exec --exec-attempts 3 -- /answer", "listen --poll 5", "removes --notify|removes the handler /answer|adds --poll 5"},
 		{"listen --exec --exec-attempts 3 -- /a", "listen --exec --exec-attempts 4 -- /b", "replaces --exec-attempts 3 with --exec-attempts 4|replaces the handler /a with the handler /b"},
+		{"listen --exec -- /curl https://h.example/secret", "listen --exec -- /curl https://h.example/other", "changes the handler /curl https://h.example/xxxxx"},
+		{"listen --exec -- /post Authorization:secret https://u:1#secret@h.example/ ghp_" + strings.Repeat("aB3dE5gH7", 4), "listen", "removes the handler /post '(hidden)' '(hidden)' '(hidden)'"},
 		{"--passphrase-command secret listen --webhook https://h.example/secret", "--passphrase-command other listen", "changes --passphrase-command (hidden)|removes the handler --webhook https://h.example/xxxxx"},
 	} {
 		if got := strings.Join(parse(c[0]).Changes(parse(c[1])), "|"); got != c[2] {
