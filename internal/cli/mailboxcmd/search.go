@@ -122,6 +122,7 @@ type searchHit struct {
 	At        int64              `json:"at"`                   // when it was received or queued
 	WrittenAt int64              `json:"written_at,omitempty"` // of a post
 	Shared    *view.SharedClaim  `json:"shared,omitempty"`
+	WrittenBy *view.WrittenBy    `json:"written_by,omitempty"`
 	Damaged   bool               `json:"damaged"`
 	Untrusted view.BodyUntrusted `json:"untrusted"`
 }
@@ -129,7 +130,7 @@ type searchHit struct {
 func newSearchHit(m mailbox.Message) searchHit {
 	h := searchHit{
 		MessageID: m.MessageID, Direction: "in", Peer: m.Peer.ID, PeerName: view.OrNull(m.Peer.Petname),
-		Type: m.Type, State: m.State, Folder: m.Folder, At: m.At, Damaged: m.Damaged,
+		Type: m.Type, State: m.State, Folder: m.Folder, At: m.At, Damaged: m.Damaged, WrittenBy: view.NewWrittenBy(m.Writer),
 		RoomFields: view.RoomFields{Room: m.Room.Name, RoomID: m.Room.ID, PostID: m.PostID}, InReplyTo: view.OrNull(m.InReplyTo),
 		Untrusted: view.BodyUntrusted{ThreadID: view.OrNull(m.ThreadID), Body: m.Body.Canonical()},
 	}
@@ -169,6 +170,9 @@ func (r searchHits) Render(p *view.Page) {
 		if !p.TTY {
 			p.Row(h.MessageID, direction, h.peer(p), at, h.State, string(h.Folder), text)
 			continue
+		}
+		if h.WrittenBy != nil {
+			text = "[written by " + h.WrittenBy.Note() + "] " + text
 		}
 		if h.Folder != mailbox.Inbox {
 			text = "[" + string(h.Folder) + "] " + text

@@ -129,6 +129,9 @@ func TestEveryViewNamesTheWriter(t *testing.T) {
 			t.Errorf("%v:\n%s", args, got)
 		}
 	}
+	if got := p.Must("--as", "alice", "search", "reviewer", "--jq", `map(.written_by.token // "owner") | sort | join(" ")`); got != "ci ci owner owner" {
+		t.Errorf("the writers of the hits are %s", got)
+	}
 	namedClient(t, p, url, "db")
 	ci.tool("ace_send", "Outgoing", textTo("+db", "drop it"))
 	if got := p.Must("--as", "alice", "inbox", "list", "--jq", `map(.written_by.token // "owner") | sort | join(" ")`); got != "ci ci owner" {
