@@ -27,7 +27,7 @@ func (c *call) describeEntry(event object, e rooms.Entry) {
 	if !e.IsShared() {
 		event["text"] = e.Sentence()
 		switch e.Kind {
-		case room.EntryWithdrawalUnconfirmed:
+		case room.EntryWithdrawalUnconfirmed, room.EntryWithdrawalReported:
 			event["postId"] = e.Details.PostID
 		case room.EntryWithdrawn:
 			event["postId"], event["withdrawnBy"] = e.Details.PostID, e.Details.Other

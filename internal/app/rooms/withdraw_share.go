@@ -239,7 +239,7 @@ func (r Service) detailsOf(ctx context.Context, in room.Room, stored room.Entry)
 		c.Shared.Damaged = c.Shared.Damaged || !found // the vault key was lost
 	case room.EntryShared:
 		c.Posts, c.Other = stored.Share()
-	case room.EntryWithdrawalUnconfirmed, room.EntrySkipped, room.EntryFileRefused:
+	case room.EntryWithdrawalUnconfirmed, room.EntryWithdrawalReported, room.EntrySkipped, room.EntryFileRefused:
 		return Details{PostID: stored.Ref}, nil
 	default:
 		return c, nil
@@ -286,6 +286,9 @@ func (e Entry) withdrawOrShareSentence() string {
 		return fmt.Sprintf("A post by %s was withdrawn by %s.", member, c.OtherName)
 	case room.EntryWithdrawalUnconfirmed:
 		return fmt.Sprintf("No confirmation arrived in time from %s for the withdrawal of post %.*s. If the member has the post, ask them to delete it.", member, view.MessageIDShown, c.PostID)
+	case room.EntryWithdrawalReported:
+		return fmt.Sprintf("%s says that post %s was withdrawn after your backup was made, so your shares omit it. See it with ace read %[2]s, and delete it with ace room withdraw %[2]s.",
+			member, c.PostID[:min(len(c.PostID), view.MessageIDShown)])
 	case room.EntrySkipped:
 		return fmt.Sprintf("%s does not get your post %.*s, because it was not among the recipients that were shown for approval.", member, view.MessageIDShown, c.PostID)
 	case room.EntryFileRefused:

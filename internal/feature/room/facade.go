@@ -41,6 +41,7 @@ const (
 	EntryOwner                 = post.EntryOwner
 	EntryWithdrawn             = post.EntryWithdrawn
 	EntryWithdrawalUnconfirmed = post.EntryWithdrawalUnconfirmed
+	EntryWithdrawalReported    = post.EntryWithdrawalReported
 	EntrySharedPost            = post.EntrySharedPost
 	EntryShared                = post.EntryShared
 	EntryShareFailed           = post.EntryShareFailed

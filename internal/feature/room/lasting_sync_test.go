@@ -27,6 +27,58 @@ func TestARestoredMemberGetsTheWithdrawalsAgain(t *testing.T) {
 	cat.wantPosts()
 }
 
+func TestTheOwnerRemindsARestoredAuthorOfItsWithdrawal(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	secret := bob.post("secret")
+	settle(team...)
+	restore := bob.backup()
+	bob.withdraw(secret, bob)
+	settle(team...)
+	dan := ann.admit("dan", bob, cat)
+	restore()
+	settle(bob, cat, dan)
+	bob.wantHistory("post by bob", "reported by cat")
+	settle(ann, bob)
+	bob.wantHistory("withdrawn by ann")
+	for _, u := range []*user{ann, cat} {
+		u.wantHistory("withdrawn by bob")
+	}
+}
+
+func TestARestoredOwnerDoesNotShareWhatItHasWithdrawn(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	ann.post("stays")
+	w.now.Add(1)
+	secret := ann.post("secret")
+	w.now.Add(1)
+	spam := bob.post("spam")
+	settle(team...)
+	restore := ann.backup()
+	ann.withdraw(secret, ann)
+	ann.withdraw(spam, bob)
+	settle(team...)
+	restore()
+	settle(ann, cat)
+	settle(team...)
+
+	// A member's word deletes nothing, and does not count for a post from after the restore.
+	w.now.Add(1)
+	cat.sendWithdrawal(ann, ann.post("later"), ann, "sharer")
+	ann.pull()
+	dan := ann.admit("dan", bob, cat)
+	ann.share(dan, 10)
+	dan.pull()
+	dan.wantHistory("ann via ann: stays", "ann via ann: later", "ann shared 2 with dan")
+	ann.withdraw(secret, ann)
+	ann.wantHistory("post by ann", "withdrawn by ann", "post by bob", "reported by cat", "post by ann", "ann shared 2 with dan")
+}
+
 func TestAWrongClockDoesNotChangeWhatANewcomerGets(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ owner, author int64 }{

@@ -65,6 +65,8 @@ func (u *user) wantHistory(want ...string) {
 			got = append(got, fmt.Sprintf("%s shared %d with %s", name(e.Member), posts, name(to)))
 		case room.EntryWithdrawalUnconfirmed:
 			got = append(got, "unconfirmed by "+name(e.Member))
+		case room.EntryWithdrawalReported:
+			got = append(got, "reported by "+name(e.Member))
 		case room.EntrySkipped:
 			got = append(got, "skipped "+name(e.Member))
 		case room.EntryFileRefused:

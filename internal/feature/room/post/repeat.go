@@ -6,7 +6,8 @@ import (
 )
 
 // A restored backup can bring a withdrawn post back. The restored member sends a sync that asks for
-// an answer, and each member then repeats the withdrawals that it has made itself.
+// an answer, and each member then repeats the withdrawals that it has made itself. reminder.go has
+// those that the restored member has made.
 
 const (
 	// repeatInterval limits how often one member can cause that. A sync asks for other reasons too.
@@ -34,7 +35,11 @@ func (tx Tx) repeatWithdrawals() error {
 }
 
 func (tx Tx) repeatFor(to membership) error {
-	list, err := tx.withdrawalsFor(to)
+	room, err := tx.Room(to.room)
+	var list []withdrawBody
+	if err == nil && room.State == roomstate.Joined && room.Has(to.peer) {
+		list, err = tx.withdrawalsFor(room, to.peer)
+	}
 	for i := 0; err == nil && i < len(list); i++ {
 		_, err = tx.startWithdrawal(to.peer, list[i])
 	}
@@ -45,21 +50,21 @@ func (tx Tx) repeatFor(to membership) error {
 }
 
 // withdrawalsFor returns this identity's withdrawals since a member first joined. Anybody may have
-// shared an older post with it. Those as the owner count only while this identity owns the room.
-func (tx Tx) withdrawalsFor(to membership) (list []withdrawBody, err error) {
-	room, err := tx.Room(to.room)
-	if err != nil || room.State != roomstate.Joined || !room.Has(to.peer) {
-		return nil, err
-	}
-	m, _ := room.Member(to.peer)
+// shared an older post with it. Those as the owner count only while this identity owns the room. The
+// reminders of the member's own withdrawals follow.
+func (tx Tx) withdrawalsFor(room roomstate.Room, peer string) (list []withdrawBody, err error) {
+	m, _ := room.Member(peer)
 	var since int64
 	if _, err := tx.Row("SELECT min(coalesce(min(at) / 1000, ?1), ?1) FROM room_entry INDEXED BY room_entry_change WHERE kind <> 'post' AND room = ?2 AND member = ?3 AND +kind = ?4",
-		[]any{m.JoinedAt, to.room, to.peer, string(EntryJoined)}, &since); err != nil {
+		[]any{m.JoinedAt, room.ID, peer, string(EntryJoined)}, &since); err != nil {
 		return nil, err
 	}
-	body := withdrawBody{Room: to.room}
+	body := withdrawBody{Room: room.ID}
 	err = tx.Rows(`SELECT author, key, role FROM room_withdrawal AS w WHERE room = ? AND +sender = ? AND key <> '' AND at >= ? AND (role = ? OR ?)
 		AND NOT EXISTS (SELECT 1 FROM room_deleted_post WHERE id = w.post_id AND NOT left_here) ORDER BY seq`,
-		[]any{to.room, tx.Self, since - clockSlack, asAuthor, room.Owner == tx.Self}, func() error { list = append(list, body); return nil }, &body.Author, &body.Post, &body.As)
-	return list, err
+		[]any{room.ID, tx.Self, since - clockSlack, asAuthor, room.Owner == tx.Self}, func() error { list = append(list, body); return nil }, &body.Author, &body.Post, &body.As)
+	if err != nil {
+		return nil, err
+	}
+	return tx.appendReminders(list, room, peer)
 }

@@ -241,6 +241,11 @@ func (tx Tx) onWithdraw(from string, body withdrawBody) error {
 			return cmp.Or[error](err, fault.New(fault.NotPermitted, "the recipient has the post from an earlier membership under another owner"))
 		}
 	}
+	if body.As == asSharer {
+		if err := tx.onReminder(from, body); err != nil {
+			return err
+		}
+	}
 	return tx.withdraw(from, body)
 }
 
@@ -282,6 +287,9 @@ func (tx Tx) withdraw(from string, body withdrawBody) error {
 	}
 	if body.As != asSharer {
 		if err := tx.Run("UPDATE room_file SET examined = 0 WHERE post_id = ?", postID); err != nil {
+			return err
+		}
+		if err := tx.dropReminders(body.Room, postID); err != nil {
 			return err
 		}
 	}
