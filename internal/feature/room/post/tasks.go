@@ -71,6 +71,8 @@ func (tx Tx) isOver(t queue.Task, last store.OutboxEntry) (bool, error) {
 		return true, err
 	case !present && t.Kind == shareType:
 		return true, tx.noteFailedShare(t, ShareFailedRefused)
+	case present && state != store.Rejected && isOverdueWithdrawal(t, tx.Now):
+		return false, tx.noteUnconfirmed(t)
 	case state == store.Pending, !present && last.State == store.Pending: // until the expiry is stored, a receipt may wait at the relay
 		return false, nil
 	case !present: // further attempts would prolong the contact with a former member
@@ -87,6 +89,13 @@ func (tx Tx) isOver(t queue.Task, last store.OutboxEntry) (bool, error) {
 		return false, tx.queue().Shorten(t, tx.Now+queue.Lifetime)
 	}
 	return false, nil
+}
+
+// isOverdueWithdrawal reports whether a withdrawal has been repeated for [queue.Lifetime] and has
+// longer than that left. The user is told then, because the member may keep the post until the end.
+func isOverdueWithdrawal(t queue.Task, now int64) bool {
+	left := t.ExpiresAt - now
+	return t.Kind == withdrawType && left > queue.Lifetime && left <= queue.LongLifetime-queue.Lifetime
 }
 
 // noteFailedShare tells the user once for each share that a part has failed.

@@ -23,8 +23,8 @@ import (
 // and its Detail the ACE ID of the member who withdrew it.
 const EntryWithdrawn EntryKind = "withdrawn"
 
-// EntryWithdrawalUnconfirmed says that its member has not confirmed a withdrawal, and that this
-// identity has stopped repeating it. Its Ref is the post's ID.
+// EntryWithdrawalUnconfirmed says that its member has not confirmed a withdrawal within 30 days, or
+// that this identity has stopped repeating it. Its Ref is the post's ID.
 const EntryWithdrawalUnconfirmed EntryKind = "withdrawal_unconfirmed"
 
 // maxEarlyWithdrawals limits the stored withdrawals of one sender whose posts have not arrived.
