@@ -148,3 +148,57 @@ func TestMigrationListsTheEditedCopyOfAPost(t *testing.T) {
 	wantRows(t, db, "SELECT concat_ws(' ', id, reply_to, written_at, message_id, sender, approval) FROM post", post.IDFor("ann")+" "+post.ReplyTo+" 5 eve agent 2")
 	wantRows(t, db, "SELECT message_id FROM mail JOIN outbox ON seq = -source", "eve")
 }
+
+func TestMigrationMergesTheTasksOfRooms(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	db := upgraded(t, 48, `
+		INSERT INTO room_task VALUES ('bob', 'r', 'leave', '', 11), ('bob', 'r', 'sync', 'm1', 12), ('eve', 'other', 'invite', 'm2', 13);
+		INSERT INTO room_post_task VALUES
+			(1, 'r', 'bob', 'withdraw', '{"post":"a"}', 'm3', 0, 14),
+			(2, 'r', 'bob', 'withdraw', '{"post":"b"}', '', 9, 15),
+			(4, 'r', 'eve', 'share', 'id', 'm4', 0, 16),
+			(5, 'r', 'eve', 'share', 'id', 'm5', 0, 17);
+		INSERT INTO room_share_post VALUES (1, 'waiting', 'r', 'eve', 4), (2, 'confirmed', 'r', 'eve', 5);
+		DELETE FROM room_post_task WHERE seq = 5`)
+	wantRows(t, db, "SELECT concat_ws('|', room, peer, type, body, message_id, try_at, expires_at) FROM room_task ORDER BY expires_at",
+		"r|bob|leave|||0|11", "r|bob|sync||m1|0|12", "other|eve|invite||m2|0|13",
+		`r|bob|withdraw|{"post":"a"}|m3|0|14`, `r|bob|withdraw|{"post":"b"}||9|15`, "r|eve|share|id|m4|0|16")
+	// A part of a share keeps its posts, and no task takes the number of a finished part.
+	const parts = "SELECT post_id || ' ' || message_id FROM room_share_post JOIN room_task ON room_task.seq = task"
+	wantRows(t, db, parts, "waiting m4")
+	_, err := db.Exec("DELETE FROM room_task WHERE body = ''; INSERT INTO room_task VALUES (NULL, 'r', 'eve', 'share', 'next', 'm6', 0, 18)")
+	mustSucceed(t, err)
+	wantRows(t, db, parts, "waiting m4")
+	wantRows(t, db, "SELECT name FROM sqlite_schema WHERE tbl_name GLOB 'room*_task' ORDER BY name", "room_task", "room_task_due", "room_task_peer")
+}
+
+func TestMigrationLetsQueuedPostsWaitFor90Days(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	const text = "ace:text:1"
+	var script string
+	var want []string
+	for _, c := range []struct {
+		id, messageType, state                string
+		held, firstAttempt, deadline, wantDay int // each message was queued on day 100
+	}{
+		{"default", text, "pending", 0, 100, 0, 190},
+		{"default with reconnect", text, "pending", 0, 100, 130, 190},
+		{"held", text, "pending_approval", 100, 0, 0, 190},
+		{"approved with reconnect", text, "pending", 99, 100, 129, 190},
+		{"retried late", text, "pending", 0, 200, 0, 207},
+		{"own lifetime", text, "pending", 0, 100, 102, 102},
+		{"expired", text, "expired", 0, 100, 130, 130},
+		{"file", "ace-toolkit:file:1", "pending", 0, 100, 130, 130},
+		{"private", text, "pending", 0, 100, 0, 0},
+	} {
+		script += fmt.Sprintf(`
+			INSERT INTO outbox (message_id, type, state, held_at, first_attempt_at, deadline, created_at, peer, sealed, thread_id, request_id, next_attempt_at)
+				VALUES ('%s', '%s', '%s', %d * 86400, %d * 86400, %d * 86400, 100 * 86400, 'p', x'00', '', '', 0);`,
+			c.id, c.messageType, c.state, c.held, c.firstAttempt, c.deadline)
+		want = append(want, fmt.Sprintf("%s: %d", c.id, c.wantDay))
+	}
+	script += "INSERT INTO room_copy SELECT message_id, peer, 'r', message_id FROM outbox WHERE message_id <> 'private'"
+	wantRows(t, upgraded(t, 48, script), "SELECT format('%s: %d', message_id, deadline / 86400) FROM outbox ORDER BY seq", want...)
+}

@@ -16,3 +16,10 @@ CREATE TABLE undecrypted (
 -- A copy may wait for 90 days, and the search for expired messages must not read it.
 DROP INDEX outbox_started;
 CREATE INDEX outbox_started ON outbox (first_attempt_at) WHERE state = 'pending' AND attempts > 0 AND (deadline = 0 OR type = 'ace-toolkit:file:1');
+
+-- The texts of posts that an earlier release has queued also wait for 90 days, unless they have
+-- their own lifetime. The default was 30 days with reconnect, and otherwise no deadline, which means
+-- 7 days from the first attempt. A chosen lifetime of 30 days cannot be told from the default.
+UPDATE outbox SET deadline = max(created_at + 90 * 86400, first_attempt_at + 7 * 86400)
+  WHERE message_id IN (SELECT message_id FROM room_copy) AND type = 'ace:text:1' AND state IN ('pending', 'pending_approval')
+    AND deadline IN (0, created_at + 30 * 86400, held_at + 30 * 86400);
