@@ -21,7 +21,11 @@ func announceRoomChanges(ctx context.Context, a *command.Invocation, s *app.Sess
 		defer s.Hold()()
 		_ = follower.Show(context.WithoutCancel(ctx), func(entries []rooms.Entry) error { // the listener reports a failing store
 			for _, e := range entries {
-				a.Say("%s", e.Sentence())
+				sentence := e.Sentence()
+				if e.IsAbsence() { // each room has the same entry
+					sentence = e.Room.Name + ": " + sentence
+				}
+				a.Say("%s", sentence)
 				if hint := rooms.Of(s).Hint(ctx, e); hint != "" {
 					a.Say("%s", hint)
 				}

@@ -2,6 +2,7 @@ package calendar_test
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -201,6 +202,28 @@ func TestReaderIsToldOfAnAbsence(t *testing.T) {
 	if !strings.Contains(results[0], notice) || strings.Contains(results[1], notice) || !strings.Contains(results[1], entry) {
 		t.Errorf("the tool results are %s", results)
 	}
+}
+
+func TestListenerNamesTheRoomOfAnAbsence(t *testing.T) {
+	t.Parallel()
+	eve := newWorld(t).team("ann", "eve")[1]
+	eve.on(20)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	said, errOut := io.Pipe()
+	o := eve.IO("")
+	o.Out, o.Err = io.Discard, errOut
+	go func() {
+		cli.Run(ctx, []string{"--home", eve.Dir + "/eve", "listen"}, o)
+		errOut.Close()
+	}()
+	var all strings.Builder
+	for lines := bufio.NewScanner(said); lines.Scan(); {
+		if fmt.Fprintln(&all, lines.Text()); strings.Contains(lines.Text(), "You were away") {
+			stop()
+		}
+	}
+	wantCount(t, "the listener's output", all.String(), "team: You were away. Posts from ", 1)
 }
 
 func TestReaderIsToldOfARestore(t *testing.T) {
