@@ -24,8 +24,12 @@ func (s *sandbox) replay(transcript, filter string) {
 		if strings.Contains(file.Name, "profile list") {
 			got = withoutNewProfiles(got, string(file.Data))
 		}
-		if !extends(got, string(file.Data)) {
-			s.t.Errorf("ace %s printed\n%sbut the release printed\n%s", file.Name, got, file.Data)
+		want := string(file.Data)
+		if strings.Contains(file.Name, "outbox list") {
+			want = withLifetimeOfPosts(want)
+		}
+		if !extends(got, want) {
+			s.t.Errorf("ace %s printed\n%sbut the release printed\n%s", file.Name, got, want)
 		}
 	}
 	if ran == 0 {
@@ -47,6 +51,22 @@ func withoutNewProfiles(output, released string) string {
 		id, _, _ := strings.Cut(row, "\t")
 		return !strings.Contains(released, id+"\t")
 	}), "\n")
+}
+
+// withLifetimeOfPosts sets the expiry of the unsettled text posts in the released output of
+// "outbox list" to 90 days, as the upgrade does.
+func withLifetimeOfPosts(released string) string {
+	var messages []map[string]any
+	if json.Unmarshal([]byte(released), &messages) != nil {
+		return released
+	}
+	for _, m := range messages {
+		if m["room"] != nil && m["type"] == "ace:text:1" && m["settled_at"] == nil {
+			m["expires_at"] = m["queued_at"].(float64) + 90*86400
+		}
+	}
+	upgraded, _ := json.Marshal(messages)
+	return string(upgraded)
 }
 
 // extends reports whether output equals the released output, apart from new
