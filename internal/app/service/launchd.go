@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -36,6 +37,14 @@ func (d launchd) Logs() string { return "tail " + view.ShellQuote(d.logPath()) }
 
 func (d launchd) Restart() string {
 	return "launchctl bootstrap " + d.domain() + " " + view.ShellQuote(d.Path()) + " || launchctl kickstart -k " + d.target()
+}
+
+func (d launchd) StopCommand() string { return "launchctl bootout " + d.target() }
+
+func (d launchd) PID(ctx context.Context) int {
+	out, _ := d.run(ctx, "launchctl", "print", d.target()) // no output gives 0
+	pid, _ := strconv.Atoi(properties(out)["pid"])
+	return pid
 }
 
 func (d launchd) domain() string { return fmt.Sprintf("gui/%d", os.Getuid()) }

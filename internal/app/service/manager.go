@@ -27,6 +27,10 @@ type Manager interface {
 	Logs() string
 	// Restart returns a command that starts the service again.
 	Restart() string
+	// StopCommand returns a command that stops the service until the next restart or login.
+	StopCommand() string
+	// PID returns the service's process, or 0 if it has none or the manager does not answer.
+	PID(context.Context) int
 	// Available reports whether the manager is running for this user.
 	Available(context.Context) bool
 	// ListenerText returns the definition of a listener or a server, for [Define].

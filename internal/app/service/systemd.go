@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -21,6 +22,14 @@ func (s systemd) Path() string { return filepath.Join(s.ConfigDir, "systemd", "u
 func (s systemd) Logs() string { return "journalctl --user -u " + s.unit }
 
 func (s systemd) Restart() string { return "systemctl --user restart " + s.unit }
+
+func (s systemd) StopCommand() string { return "systemctl --user stop " + s.unit }
+
+func (s systemd) PID(ctx context.Context) int {
+	out, _ := s.run(ctx, "systemctl", "--user", "show", "--property=MainPID", s.unit) // no output gives 0
+	pid, _ := strconv.Atoi(properties(out)["MainPID"])
+	return pid
+}
 
 func (s systemd) systemctl(ctx context.Context, args ...string) error {
 	_, err := s.run(ctx, "systemctl", append([]string{"--user"}, args...)...)

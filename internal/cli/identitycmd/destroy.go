@@ -22,7 +22,8 @@ func newIdentityDestroyCmd(a *command.Invocation) *cobra.Command {
 		Use:   "destroy NAME [--unregister] [--leave-rooms]",
 		Short: "Permanently delete an identity",
 		Long: `Erase an identity's keys and delete its messages, contacts and settings. Its
-public key event log stays, and the local name cannot be used again.
+public key event log stays, and the local name cannot be used again. Its
+services are stopped and removed.
 
 The recovery key and backups are not deleted. The disk may also keep
 old copies of erased files.
@@ -61,11 +62,13 @@ To confirm, type the name at the prompt, or pass --yes and --confirm NAME.`,
 			return err
 		}
 		a.IO.CatchSignals()
-		if err := d.run(ctx); err != nil {
-			return err
-		}
-		d.close()
-		return runIdentityDestroy(ctx, a, id, unregister)
+		return a.RetireServices(ctx, id.Name, func() error {
+			if err := d.run(ctx); err != nil {
+				return err
+			}
+			d.close()
+			return runIdentityDestroy(ctx, a, id, unregister)
+		})
 	})
 }
 

@@ -1,0 +1,79 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/service"
+)
+
+// nameLockingService gives err a hint if a service holds the lock that the command needs. The
+// general hint is to kill the holder, which its manager would start again.
+func (a *Invocation) nameLockingService(ctx context.Context, err error) error {
+	busy, ok := errors.AsType[*fault.Error](err)
+	if !ok || busy.Holder == nil || busy.Holder.PID <= 0 {
+		return err
+	}
+	ctx, cancel := a.Deadline(ctx)
+	defer cancel()
+	for _, s := range a.ServiceUser().Services() {
+		if s.PID(ctx) == busy.Holder.PID {
+			return apperr.WithHint(err, "that process is %s; to stop it: %s; to start it again afterwards: %s", s.Role.Title(), s.StopCommand(), s.Restart())
+		}
+	}
+	return err
+}
+
+// ownServices returns the services that ace service install has made for an identity.
+func (a *Invocation) ownServices(identity string) []service.Service {
+	return slices.DeleteFunc(a.ServicesOf(identity), func(s service.Service) bool { return s.Role == service.RoleRelay || s.ByHand })
+}
+
+// RetireServices stops an identity's services and calls destroy. If that succeeds, it removes the
+// services. Otherwise it starts those again that it has stopped.
+func (a *Invocation) RetireServices(ctx context.Context, identity string, destroy func() error) error {
+	apply := func(s service.Service, step func(context.Context) error) error {
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), RestartTimeout(s))
+		defer cancel()
+		return step(limited)
+	}
+	all := a.ownServices(identity)
+	var stopped []service.Service
+	for _, s := range all {
+		_ = apply(s, func(ctx context.Context) error { // destroy fails if a service keeps its lock
+			state, err := s.State(ctx)
+			if err != nil || state.Phase == service.Stopped {
+				return err
+			}
+			stopped = append(stopped, s)
+			return s.Stop(ctx)
+		})
+	}
+	if err := destroy(); err != nil {
+		for _, s := range stopped {
+			if failed := apply(s, s.Start); failed != nil {
+				a.Warn("%s did not start again; %s", s.Role.Title(), a.repairAdvice(s))
+			}
+		}
+		return err
+	}
+	for _, s := range all {
+		if err := apply(s, s.Uninstall); err != nil {
+			a.Warn("%s is still installed (%v); remove it: %s", s.Role.Title(), err, a.serviceCommand(s, "uninstall"))
+		} else {
+			a.Say("removed %s", s.Role.Title())
+		}
+	}
+	return nil
+}
+
+// WarnOfRenamedServices names the services that still select an identity by its former name.
+func (a *Invocation) WarnOfRenamedServices(former string) {
+	for _, s := range a.ownServices(former) {
+		a.Warn("%s still uses the name %s, so it cannot start; note its flags in %s, run %s, and install it again",
+			s.Role.Title(), former, s.Path(), a.serviceCommand(s, "uninstall"))
+	}
+}
