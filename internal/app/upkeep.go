@@ -81,6 +81,19 @@ func (s *Session) fetchReceipts(ctx context.Context, pull puller) error {
 // message depends on: it replaces an old descriptor and fetches new permits. The
 // caller sends and then calls finish, which does the rest.
 func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
+	finishUpkeep := s.upkeepBeforeSend(ctx)
+	return func() {
+		finishUpkeep()
+		if s.warnedOfOther.Load() { // a session may send many messages
+			return
+		}
+		if warning := s.OtherInstallation(ctx); warning != "" && !s.warnedOfOther.Swap(true) {
+			s.app.Warn("%s", warning)
+		}
+	}
+}
+
+func (s *Session) upkeepBeforeSend(ctx context.Context) (finish func()) {
 	claim, err := s.Endpoint().ClaimUpkeep(ctx)
 	if err != nil { // the send reports a broken store
 		return func() {}
@@ -149,6 +162,7 @@ func (s *Session) UpkeepAroundPull(ctx context.Context) (finish func(error)) {
 	return func(failed error) {
 		defer func() {
 			if warning := s.OtherInstallation(ctx); warning != "" {
+				s.warnedOfOther.Store(true)
 				s.app.Warn("%s", warning)
 			}
 		}()

@@ -109,7 +109,7 @@ func TestInitAsks(t *testing.T) {
 	if status := Run(context.Background(), []string{"init", "--no-publish"}, o); status != apperr.ExitOK {
 		t.Fatalf("status %d: %s", status, asked.String())
 	}
-	for _, question := range []string{"Home relay", "File for the recovery key", "Passphrase for the identity default", "Repeat the passphrase", "Passphrase for the recovery key"} {
+	for _, question := range []string{"Home relay", "File for the recovery key", "Passphrase for your identity", "Repeat the passphrase", "Passphrase for the recovery key"} {
 		if !strings.Contains(asked.String(), question) {
 			t.Errorf("was not asked for: %s", question)
 		}

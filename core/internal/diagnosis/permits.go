@@ -65,6 +65,8 @@ func (x *exam) reportPermit(tx *store.Tx, p delivery.KeptPermit, name string) er
 	case condition == access.PermitAhead:
 		x.add(Warning, code, "%s is not valid yet, because it is dated ahead of the clock of this machine", subject).about(p.Peer).advise("set the clock", "")
 		return nil
+	case condition == access.PermitExpired && stage == access.Queue && d.Feature.Waits:
+		f = x.add(Warning, code, "your contact with %s lapsed %s, so your messages to it are queued", name, x.when(p.ExpiresAt))
 	case condition == access.PermitExpired:
 		f = x.add(Warning, code, "%s expired %s, so %s", subject, x.when(p.ExpiresAt), effect)
 	default:

@@ -35,6 +35,7 @@ type Failure struct {
 	store.News
 	PeerName string // "" for none
 	Room     string // the name of the room if the message is a copy of a post, or ""
+	PostID   string // the ID of that post, by which people know it
 	// Retryable is set for a message that [send.Sender.Retry] can queue again.
 	Retryable bool
 	// ContactEnded is set for a message that expired because a membership in a room has ended.
@@ -81,7 +82,7 @@ func (s *Reader) Failures(ctx context.Context, notice *Notice) (failures []Failu
 	return failures
 }
 
-// examine sets f.Room, f.Retryable, f.Unchecked and f.Resumes, and reports whether the failure is over.
+// examine sets f.Room, f.PostID, f.Retryable, f.Unchecked and f.Resumes, and reports whether the failure is over.
 func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 	if f.Kind == store.NewsLapsed {
 		until, err := tx.ReconnectUntil(f.Peer)
@@ -91,6 +92,9 @@ func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 	e, ok, err := tx.Outbox(f.MessageID)
 	if p, isPost := room.ParsePost(e.Type, e.ThreadID); isPost && err == nil {
 		if f.Room, err = tx.Name(room.Address(p.Room)); err != nil {
+			return false, err
+		}
+		if f.PostID, err = tx.PostIDOf(f.Peer, f.MessageID); err != nil {
 			return false, err
 		}
 	}
@@ -134,7 +138,7 @@ func (s *Reader) DescribeFailures(failures []Failure) (lines []string) {
 }
 
 func (s *Reader) describeNews(f Failure) string {
-	peer, id := cmp.Or(f.PeerName, view.ShortID(f.Peer)), f.MessageID[:min(len(f.MessageID), view.MessageIDShown)]
+	peer, id := cmp.Or(f.PeerName, view.ShortID(f.Peer)), shortID(cmp.Or(f.PostID, f.MessageID))
 	if f.Room != "" {
 		peer += " in room " + f.Room
 	}

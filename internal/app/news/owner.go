@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/internal/app/signin"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/base/backoff"
 	"github.com/ace-toolkit/ace/internal/feature/notify"
 	"github.com/ace-toolkit/ace/internal/sys/desktop"
@@ -202,5 +203,8 @@ func ownerLine(identity string, news []store.News) string {
 		}
 		sentences = append(sentences, fmt.Sprintf("%.150s", line)) // ntfy accepts 4096 bytes
 	}
-	return termtext.Line(identity + ": " + strings.Join(sentences, " "))
+	if identity != view.UnnamedIdentity {
+		sentences = slices.Insert(sentences, 0, identity+":")
+	}
+	return termtext.Line(strings.Join(sentences, " "))
 }

@@ -43,11 +43,13 @@ type Summary struct {
 	Confined bool `json:"-"`
 	// Problem, if not "", says why the agent gets no news. It replaces the counts.
 	Problem string `json:"-"`
+
+	postIDs map[string]string // for those of MessageIDs that are posts
 }
 
 // summarize counts the news of a notice.
 func summarize(notice *Notice) Summary {
-	n, requesters := Summary{MessageIDs: []string{}}, map[string]bool{}
+	n, requesters := Summary{MessageIDs: []string{}, postIDs: map[string]string{}}, map[string]bool{}
 	for _, e := range notice.News {
 		count := &n.Failed
 		switch {
@@ -66,7 +68,9 @@ func summarize(notice *Notice) Summary {
 			count = &n.Denied
 		}
 		*count++
-		if id := cmp.Or(notice.posts[e.MessageID].MessageID, e.MessageID); id != "" && !slices.Contains(n.MessageIDs, id) {
+		post := notice.posts[e.MessageID]
+		if id := cmp.Or(post.MessageID, e.MessageID); id != "" && !slices.Contains(n.MessageIDs, id) {
+			n.postIDs[id] = post.ID
 			n.MessageIDs = append(n.MessageIDs[max(0, len(n.MessageIDs)+1-maxNoticeIDs):], id)
 		}
 	}
@@ -93,6 +97,11 @@ func (n Summary) String() string {
 			sentence = fmt.Sprintf("%s (%s); see ace_outbox.", strings.Join(outcomes, ", "), strings.Join(n.MessageIDs, ", "))
 		}
 		sentences = append(sentences, sentence)
+		for _, id := range n.MessageIDs { // the agent has the message ID, and people see the post's
+			if post := n.postIDs[id]; post != "" {
+				sentences = append(sentences, fmt.Sprintf("Message %s is post %s.", shortID(id), shortID(post)))
+			}
+		}
 	}
 	if n.Confined {
 		add(&sentences, n.Contacts, "contact", " ended.")

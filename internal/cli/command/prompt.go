@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/config"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
@@ -60,9 +61,9 @@ func (a *Invocation) ConfirmName(ctx context.Context, question, name, given stri
 	case a.Flags.Yes && given == name:
 		return nil
 	case a.Flags.Yes || given != "":
-		return Declined("not confirmed: "+question, "give --yes and --confirm "+name)
+		return Declined("not confirmed: "+question, "give --yes and --confirm "+view.ShellQuote(name))
 	case !a.Interactive():
-		return Declined("confirmation needed: "+question, "give --yes and --confirm "+name)
+		return Declined("confirmation needed: "+question, "give --yes and --confirm "+view.ShellQuote(name))
 	}
 	answer, err := a.Ask(ctx, question+" Type "+name, "")
 	if err != nil {
@@ -90,7 +91,12 @@ func (a *Invocation) AskPassphrase(ctx context.Context, question string) ([]byte
 
 // AskNewPassphrase asks for a passphrase twice. It returns nil for an empty one.
 func (a *Invocation) AskNewPassphrase(ctx context.Context, what string) ([]byte, error) {
-	first, err := a.AskPassphrase(ctx, "Passphrase for "+what+" (empty for none)")
+	return a.AskPassphraseTwice(ctx, "Passphrase for "+what+" (empty for none)")
+}
+
+// AskPassphraseTwice is [Invocation.AskNewPassphrase] with the caller's own question.
+func (a *Invocation) AskPassphraseTwice(ctx context.Context, question string) ([]byte, error) {
+	first, err := a.AskPassphrase(ctx, question)
 	if err != nil || len(first) == 0 {
 		return nil, err
 	}

@@ -123,8 +123,10 @@ func (r backupResult) Render(p *view.Page) {
 	p.Row("backup", r.Path)
 	p.Row(p.Label("of", "identity"), p.NamedID(termtext.Line(r.Name), r.ACEID))
 	p.Row(p.Label("made", "created"), p.Time(r.CreatedAt))
-	p.Row("log events", p.Number(r.KELSeq+1))
-	p.Row("keys", r.Keys)
+	if !p.TTY { // a person is told below if the keys were not checked
+		p.Row("log events", p.Number(r.KELSeq+1))
+		p.Row("keys", r.Keys)
+	}
 	if r.Messages != nil {
 		p.Row("store", view.Count(int(*r.Messages), "message")+" in, "+view.Count(int(*r.Outgoing), "message")+" out")
 	}
@@ -238,7 +240,7 @@ func backupPassphrase(ctx context.Context, a *command.Invocation, s config.Passp
 	case !a.CanAskPassphrase():
 		return nil, command.Declined("the backup's passphrase is required", "use --backup-passphrase-file, --backup-passphrase-fd or --backup-passphrase-command")
 	case fresh:
-		pass, err = a.AskNewPassphrase(ctx, "the backup")
+		pass, err = a.AskPassphraseTwice(ctx, "Passphrase for the backup")
 	default:
 		pass, err = a.AskPassphrase(ctx, "Passphrase of the backup")
 	}

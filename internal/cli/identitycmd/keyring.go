@@ -13,9 +13,17 @@ import (
 
 const keyringUsage = "keep the passphrase in the operating system's keyring"
 
+// theIdentity names an identity in a prompt.
+func theIdentity(name string) string {
+	if name == view.UnnamedIdentity {
+		return view.Identity(name)
+	}
+	return "the identity " + name
+}
+
 // newPassphrase returns the passphrase of a new identity, or nil for none.
 func newPassphrase(ctx context.Context, a *command.Invocation, name string, inKeyring bool) ([]byte, error) {
-	return choosePassphrase(ctx, a, name, inKeyring, func() ([]byte, error) { return a.AskNewPassphrase(ctx, "the identity "+name) })
+	return choosePassphrase(ctx, a, name, inKeyring, func() ([]byte, error) { return a.AskNewPassphrase(ctx, theIdentity(name)) })
 }
 
 // newSharedPassphrase is [newPassphrase] for an identity whose recovery key gets the same one.
@@ -23,7 +31,7 @@ func newPassphrase(ctx context.Context, a *command.Invocation, name string, inKe
 func newSharedPassphrase(ctx context.Context, a *command.Invocation, name string, inKeyring bool) ([]byte, error) {
 	return choosePassphrase(ctx, a, name, inKeyring, func() ([]byte, error) {
 		a.Say("What you type next also protects the recovery key. If you forget it, you cannot get this identity back.")
-		return a.AskNewPassphrase(ctx, "the identity "+name+" and its recovery key")
+		return a.AskNewPassphrase(ctx, theIdentity(name)+" and its recovery key")
 	})
 }
 

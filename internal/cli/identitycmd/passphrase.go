@@ -183,7 +183,7 @@ func freshPassphrase(ctx context.Context, a *command.Invocation, name string, o 
 	case !a.Interactive():
 		return nil, command.Declined("no new passphrase was given", "use --new-passphrase-file, --new-passphrase-fd or --new-passphrase-command, or --keyring, or --remove")
 	}
-	pass, err := a.AskNewPassphrase(ctx, "the identity "+name)
+	pass, err := a.AskNewPassphrase(ctx, theIdentity(name))
 	if err == nil && pass == nil {
 		err = command.Declined("no new passphrase was given", "to store the keys without one, pass --remove")
 	}

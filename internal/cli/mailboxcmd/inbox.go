@@ -186,6 +186,8 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 	var result view.Result = list
 	if o.unhandled {
 		result = unhandledList{list}
+	} else if o.unread && len(list) > 0 && a.IO.OutTTY && byPerson(a) {
+		defer a.Say("--unread lists what is not marked as handled. For what you have not seen, run ace search is:unread.")
 	}
 	if err := a.PrintList(result, len(list), o.failEmpty); err != nil || !o.markRead {
 		return err

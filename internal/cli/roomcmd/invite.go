@@ -274,7 +274,7 @@ func inviteByLink(ctx context.Context, a *command.Invocation, s *app.Session, in
 		return err
 	}
 	a.OfferService(ctx, s.Identity())
-	a.Say("All places of the link are taken. Next: %s", s.Command("send "+in.Name+` "Hello"`))
+	a.Say("Everyone has joined, and the link is used up. Next: %s", s.Command("send "+in.Name+` "Hello"`))
 	return nil
 }
 

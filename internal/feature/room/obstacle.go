@@ -111,7 +111,7 @@ func (tx txn) introductionObstacle(room Room, peer string) (feature.Obstacle, er
 		o.Advice = fmt.Sprintf("the introduction in %s is pending; it completes when %s have run ace pull or a listener", room.Name, who)
 		return o, nil
 	}
-	o.Advice = "this member of " + room.Name + " cannot be reached; if it is only away, you reach it when you have both run ace; if it has lost its data"
+	o.Advice = "this member of " + room.Name + " cannot be reached yet; if one of you was away, just keep using ace, which reconnects by itself; if the member has lost its data"
 	switch room.Owner {
 	case tx.self:
 		o.Advice += fmt.Sprintf(", give it a new link: ace room invite %[1]s; if it has left, remove it: ace room remove %[1]s %[1]s/%[2]s", room.Name, m.Name)
