@@ -195,6 +195,12 @@ async function answerQuestion(page) {
   await inspect(page, "contact");
   await tap(page, "button", "Send");
   assert.equal(await asked, "yes");
+
+  await page.getByRole("textbox").fill("not yet");
+  const askedLater = ace("--as", "bob", "ask", "team/ann", "And to production?");
+  await page.getByRole("checkbox", { name: /And to production/, checked: false }).check();
+  await tap(page, "button", "Send");
+  assert.equal(await askedLater, "not yet");
 }
 
 /** @param {Page} page */

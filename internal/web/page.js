@@ -98,15 +98,21 @@ function merge(region, fresh) {
 /** @param {Document} fresh */
 function update(fresh) {
   const [composer, menuHeight] = [document.getElementById("write"), all("nav")[0].offsetHeight];
-  const before = composer?.getBoundingClientRect().top;
+  const field = composer?.elements.text;
+  const [visible, before] = [composer?.getBoundingClientRect().top < innerHeight, field?.getBoundingClientRect().top];
   all("time", fresh).forEach(localize);
   all("[data-draft]", fresh).forEach(restoreDraft);
   for (const region of all("[data-live]")) {
     const next = fresh.getElementById(region.id);
-    // A text that is being written does not become the answer to a later question.
-    if (next && !(composer?.contains(region) && composer.elements.text.value)) merge(region, next);
+    if (!next) continue;
+    if (composer?.contains(region) && field.value) {
+      // A text that is being written answers a later question only if its author ticks the box.
+      if (region.querySelector("input")) continue;
+      all("input", next).forEach((box) => (box.checked = false));
+    }
+    merge(region, next);
   }
-  if (before < innerHeight) scrollBy(0, composer.getBoundingClientRect().top - before);
+  if (visible) scrollBy(0, field.getBoundingClientRect().top - before);
   if (all("nav")[0].offsetHeight !== menuHeight) document.getAnimations().forEach((guard) => (guard.currentTime = 0));
   document.body.dataset.changes = fresh.body.dataset.changes ?? document.body.dataset.changes;
 }

@@ -25,7 +25,7 @@ func (r *request) openQuestion(t transcript) (mailbox.Message, bool) {
 		case m.Outgoing:
 			answered[m.InReplyTo] = true
 		case m.IsPost(): // a post has no mark of a question, and only the last one is being discussed
-			return m, !answered[m.MessageID] && m.Type == profile.TextType && endsInQuestionMark(m.Text())
+			return m, !answered[m.MessageID] && m.Type == profile.TextType && hasQuestion(m.Text())
 		case !answered[m.MessageID] && asksOwner(m):
 			return m, true
 		}
@@ -39,9 +39,9 @@ func asksOwner(m mailbox.Message) bool {
 	return thread.Question && thread.Agent == "" && m.InReplyTo == ""
 }
 
-func endsInQuestionMark(text string) bool {
-	text = strings.TrimSpace(text)
-	return strings.HasSuffix(text, "?") || strings.HasSuffix(text, "？") || strings.HasSuffix(text, "؟")
+// hasQuestion reports whether a sentence of a text ends in a question mark. One inside a URL does not.
+func hasQuestion(text string) bool {
+	return strings.ContainsAny(text, "？؟") || slices.ContainsFunc(strings.Fields(text), func(word string) bool { return strings.HasSuffix(word, "?") })
 }
 
 // questionChoice returns the box that makes a new message the answer to a question. A form that
