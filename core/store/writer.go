@@ -1,8 +1,8 @@
 package store
 
 // Writer is the token, agent or handler of this identity that wrote a message. It is zero for a
-// message of the owner or of a peer. It is also zero for a direct message to a peer from a program
-// that has neither a name nor a token.
+// message of the owner or of a peer, and for a direct message whose writer an earlier release has not
+// recorded.
 type Writer struct {
 	Program bool   // true unless the Writer is zero
 	Agent   string // the program's agent name, or ""
@@ -26,6 +26,7 @@ func (w Writer) String() string {
 func (tx *Tx) WriterOfOutgoing(messageID string) (w Writer, err error) {
 	_, err = tx.get(`SELECT coalesce((SELECT nullif(agent, '-') FROM agent_outgoing WHERE message_id = ?1), ''),
 		coalesce((SELECT token FROM outbox_token WHERE message_id = ?1), (SELECT p.token FROM `+postOfCopy+` WHERE c.message_id = ?1), ''),
+		EXISTS (SELECT 1 FROM outbox_token WHERE message_id = ?1) OR
 		EXISTS (SELECT 1 FROM `+postOfCopy+` WHERE c.message_id = ?1 AND +p.sender IN ('agent', 'handler'))`,
 		[]any{messageID}, &w.Agent, &w.Token, &w.Program)
 	w.Program = w.Program || w.Agent != "" || w.Token != ""

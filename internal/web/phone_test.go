@@ -275,7 +275,7 @@ func TestWritingAnswersAQuestion(t *testing.T) {
 		for _, optOut := range []bool{false, true} {
 			id, err := peers.Of(bob.Session).ResolveRecipient(ctx, to)
 			apptest.Must(t, err)
-			question := fmt.Sprintf("%s, %t?", to, optOut)
+			question := fmt.Sprintf("%s? %t", to, optOut)
 			_, err = send.New(bob.Session).Send(ctx, send.Request{To: id, Body: profile.TextBody(question), Question: true})
 			apptest.Must(t, err)
 			alice.Receive()
@@ -294,9 +294,20 @@ func TestWritingAnswersAQuestion(t *testing.T) {
 			}
 		}
 	}
-	write(t, bob.Session, "team", "no question")
+	write(t, bob.Session, "team", "no question: example.com/?a")
 	alice.Receive()
 	b.open("/conversations").follow("team").expect(http.StatusOK, "no question").lacks(offer)
+}
+
+func TestDirectMessageOfAnAgentWithoutANameIsNotTheOwners(t *testing.T) {
+	t.Parallel()
+	alice, _ := apptest.Contacts(t)
+	b := signedIn(t, alice, "")
+	const author = "Your agent or handler"
+	write(t, alice.Session, "bob", "my words")
+	b.open("/conversations").follow("bob").expect(http.StatusOK, "my words").lacks(author)
+	write(t, agentOf(t, alice), "bob", "its words")
+	b.open("/conversations").follow("bob").expect(http.StatusOK, "its words", author)
 }
 
 func TestAcceptingNamesTheContact(t *testing.T) {

@@ -26,7 +26,8 @@ CREATE TABLE agent_mail_writer (
 INSERT INTO agent_mail_writer SELECT n.message_id, n.peer, p.token FROM agent_notice AS n JOIN post AS p ON p.id = n.post
   WHERE p.own AND p.sender IN ('agent', 'handler');
 
--- The API token that wrote an outgoing message. That of a post is in the table post.
+-- An outgoing message has a row here if a token, an agent or a handler wrote it. token is ''
+-- unless an API token did. The writer of a post is in the table post.
 CREATE TABLE outbox_token (
   message_id TEXT PRIMARY KEY REFERENCES outbox (message_id) ON DELETE CASCADE,
   token      TEXT NOT NULL

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
@@ -19,7 +20,7 @@ func Hooks(self func() string, registry func() *Registry, caller func(context.Co
 				return err
 			}
 			record, isPost, err := postOfCopy(tx, m)
-			if token := TokenOf(tx.Context()); err == nil && !isPost && token != "" {
+			if token := TokenOf(tx.Context()); err == nil && !isPost && (token != "" || policy.Sender(m.Sender).IsAutomatic()) {
 				_, err = tx.Exec("INSERT OR REPLACE INTO outbox_token VALUES (?, ?)", m.ID, token)
 			}
 			if err != nil || !isPost || record.MessageID != m.ID || record.Approval == int64(feature.ApprovalMissing) {
