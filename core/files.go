@@ -94,7 +94,8 @@ type File struct {
 	// TooLargeFor is the relay whose proxy refuses the unsent parts as too large, or "".
 	TooLargeFor string
 	// Stored means that [Endpoint.OpenFile] can read it. The sender's copy is deleted
-	// when the message has an outcome, or 30 days after it has expired.
+	// when the message has an outcome, or 30 days after it has expired. That of a delivered
+	// post of at most 3 MiB is kept for 30 days.
 	Stored bool
 	// RoomID and Room are the ID and the local name of the room in which the file is a post,
 	// or "". A received file has them once it is complete.

@@ -45,7 +45,11 @@ func (tx *Tx) DropExpiredFiles(peer string) error {
 
 // PruneExpiredFiles deletes the copies of expired files. Each is kept for keep seconds from
 // the first call that finds it, so that an owner who was away at its expiry can retry it too.
+// It also deletes the content of the delivered posts that are older than keep seconds.
 func (tx *Tx) PruneExpiredFiles(keep, now int64) error {
+	if err := tx.run("UPDATE file SET blob = '' WHERE outgoing = 1 AND state = 'ended' AND +blob <> '' AND started_at <= ?", now-keep); err != nil {
+		return err
+	}
 	err := tx.run("UPDATE file SET updated_at = ? WHERE "+isExpiredFile+
 		" AND updated_at < (SELECT settled_at FROM outbox WHERE message_id = file.message_id)", now)
 	if err != nil {

@@ -120,11 +120,16 @@ func (tx *Tx) sentFileState(id string) (state string, found bool, err error) {
 	return state, found, err
 }
 
+// isKeptPost matches a delivered copy of a post of at most 3 MiB, which is the most that an agent's
+// tool returns. It keeps its content, so that this identity's agents can read what the members got.
+const isKeptPost = `(size <= 3145728 AND EXISTS (SELECT 1 FROM room_copy AS c CROSS JOIN outbox AS o USING (message_id)
+	WHERE c.message_id = file.message_id AND +o.state = 'delivered'))`
+
 // endFile applies an event, and releases the content if the file no longer needs it.
 func (tx *Tx) endFile(id string, event transfer.Event) error {
 	state, found, err := tx.sentFileState(id)
 	if next := transfer.Next(state, event); err == nil && found && next != state {
-		if err := tx.run("UPDATE file SET state = ?, blob = iif(?, blob, '') WHERE message_id = ? AND +outgoing = 1", next, transfer.HasCopy(next), id); err != nil {
+		if err := tx.run("UPDATE file SET state = ?, blob = iif(? OR "+isKeptPost+", blob, '') WHERE message_id = ? AND +outgoing = 1", next, transfer.HasCopy(next), id); err != nil {
 			return err
 		}
 		return tx.run("DELETE FROM file_flight WHERE file_id = ?", id)

@@ -175,7 +175,7 @@ type download struct {
 }
 
 func (d *download) run(ctx context.Context, c *call) (err error) {
-	if d.file, err = c.receivedFile(ctx, "peer"); errors.Is(err, fault.InvalidArgument) {
+	if d.file, err = c.readableFile(ctx, "peer"); errors.Is(err, fault.InvalidArgument) {
 		return apperr.Hintf(fault.Wrap(fault.InvalidArgument, fmt.Errorf("%w: %v", errNoFile, err)),
 			"use the messageId of a received message of type %s, and its from as peer", file.ID)
 	}

@@ -359,12 +359,9 @@ func (c *call) confineDownload(ctx context.Context, run runner) (result, error) 
 	if err := c.pinSender(ctx, "peer"); err != nil {
 		return result{}, err
 	}
-	m, ok := c.receivedHere(ctx, c.args.text("messageId"), c.args.text("peer"))
-	if !ok {
+	if !c.pinFile(ctx, "peer") {
 		return result{}, apperr.Hintf(fault.Wrap(fault.InvalidArgument, errNoFile), "use the messageId of a file that ace_inbox has returned")
 	}
-	c.set("messageId", m.MessageID)
-	c.set("peer", m.From)
 	return run(c, ctx)
 }
 

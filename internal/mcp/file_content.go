@@ -27,17 +27,17 @@ const (
 // imageTypes are the types of the images that a tool returns.
 func imageTypes() []string { return []string{"image/png", "image/jpeg", "image/gif", "image/webp"} }
 
-// readFile returns a received text in parts, or an image, or else where to get the file. The
+// readFile returns a text in parts, or an image, or else where to get the file. The
 // content decides which it is, because the sender chose the name and the media type.
 func (c *call) readFile(ctx context.Context) (r result, err error) {
-	f, err := c.receivedFile(ctx, "from")
+	f, err := c.readableFile(ctx, "from")
 	if err != nil {
 		return r, c.explainFile(ctx, err)
 	}
 	_ = c.session.Agent(ctx).SetRead(ctx, agents.Mail{Peer: f.Peer, MessageID: f.MessageID}) // at worst, the owner is told that it is unread
-	r = newResult(object{"messageId": f.MessageID, "from": f.Peer, "fileName": f.Name, "size": f.Size, "sha256": f.SHA256, "text": nil}, "fileName", "text")
+	r = newResult(object{"messageId": f.MessageID, "from": c.senderOf(f), "fileName": f.Name, "size": f.Size, "sha256": f.SHA256, "text": nil}, "fileName", "text")
 	if c.caller.Name != "" {
-		r.members["url"] = c.options.PublicURL.String() + filesPath + "/" + f.MessageID + "?peer=" + url.QueryEscape(f.Peer)
+		r.members["url"] = c.options.PublicURL.String() + filesPath + "/" + f.MessageID + "?peer=" + url.QueryEscape(c.senderOf(f))
 	}
 	if f.Size > maxFileBytes {
 		r.members["next"] = fmt.Sprintf("The file has more than %d MiB. %s", maxFileBytes>>20, c.howToFetch(f))
@@ -90,12 +90,12 @@ func (c *call) howToFetch(f core.File) string {
 	return "Ask your owner to save it with: ace file save " + f.MessageID
 }
 
-// explainFile replaces the error for an ID that names no received file, if it names an own file or a
+// explainFile replaces the error for an ID that names no readable file, if it names an own file or a
 // withdrawn post.
 func (c *call) explainFile(ctx context.Context, err error) error {
 	id := c.args.text("messageId")
 	if out, missing := c.sender.Outgoing(ctx, id); missing == nil && (c.caller.Only == "" || c.isQueuedHere(out)) {
-		return badArgument("ask its writer for the content, or to send it as a text", "the message %s is this identity's own, and only the content of a received file is kept", out.MessageID)
+		return badArgument("ask its writer for the content, or to send it as a text", "the message %s is this identity's own, and its content is available only for a file of at most %d MiB that was posted to a room in the last 30 days", out.MessageID, maxFileBytes>>20)
 	}
 	return c.explainWithdrawn(ctx, err, id)
 }
@@ -104,11 +104,8 @@ func (c *call) confineFile(ctx context.Context, run runner) (result, error) {
 	if err := c.pinSender(ctx, "from"); err != nil {
 		return result{}, err
 	}
-	m, ok := c.receivedHere(ctx, c.args.text("messageId"), c.args.text("from"))
-	if !ok {
+	if !c.pinFile(ctx, "from") {
 		return result{}, c.explainFile(ctx, errNoMessage(ctx, "messageId"))
 	}
-	c.set("messageId", m.MessageID)
-	c.set("from", m.From)
 	return run(c, ctx)
 }

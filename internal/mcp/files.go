@@ -74,7 +74,7 @@ func (c *call) saveFile(ctx context.Context) (r result, err error) {
 	if !slices.Contains(c.caller.Scopes, token.Read) {
 		return r, c.permit(c.caller, action{name: "save", scope: token.Read})
 	}
-	f, err := c.receivedFile(ctx, "peer")
+	f, err := c.readableFile(ctx, "peer")
 	if err != nil {
 		return r, err
 	}
@@ -94,7 +94,7 @@ func (c *call) saveFile(ctx context.Context) (r result, err error) {
 	if err := dir.create(path, func(w io.Writer) error { return c.files.Copy(c.lifetime, f, w) }); err != nil {
 		return r, dir.pathError(path, err)
 	}
-	return newResult(object{"messageId": f.MessageID, "from": f.Peer, "path": filepath.Join(dir.Name(), path), "size": f.Size, "sha256": f.SHA256}, "path"), nil
+	return newResult(object{"messageId": f.MessageID, "from": c.senderOf(f), "path": filepath.Join(dir.Name(), path), "size": f.Size, "sha256": f.SHA256}, "path"), nil
 }
 
 // receivedFile finds a file by its message in the inbox, so that a withheld file looks

@@ -42,8 +42,8 @@ func TestFileCommandsApplyToTheWholePost(t *testing.T) {
 			p.Says(apperr.ExitOK, " already has the file", alice("file", "cancel", id)...)
 		}
 	}
-	if left := storedContent(p); len(left) != 2 {
-		t.Errorf("only the two received files should be left: %v", left)
+	if left := storedContent(p); len(left) != 4 {
+		t.Errorf("only the two received files and their originals should be left: %v", left)
 	}
 
 	id := p.Must(alice("send", "team", "--file", p.Write("complete", uploaded), "--jq", ".message_id")...)

@@ -57,6 +57,38 @@ func TestRemoteAgentReadsAFile(t *testing.T) {
 	}
 }
 
+func TestRemoteAgentReadsAFileThatItsIdentityHasPosted(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewRoom(t)
+	url := serve(p, "0")
+	secret := p.Must("--as", "bob", "token", "create", "helper", "--only", "team")
+	helper := httpAgent(t, url, bearer{secret: secret})
+	unconfined := httpAgent(t, url, bearer{secret: p.Must("--as", "bob", "token", "create", "all")})
+	direct := httpAgent(t, url, bearer{secret: p.Must("--as", "bob", "token", "create", "direct", "--only", "team/alice")})
+	send := func(to, content string) object {
+		id := p.Must("--as", "bob", "send", to, "--file", p.Write("build.log", content), "--jq", ".message_id")
+		p.Eventually("the file is delivered", func() bool {
+			p.Must("--as", "eve", "pull")
+			p.Must("--as", "alice", "pull")
+			return p.Must("--as", "bob", "file", "show", id, "--jq", ".state") == "delivered"
+		})
+		return object{"action": "file", "messageId": id}
+	}
+
+	posted := send("team", "it failed")
+	unconfined.call("ace_inbox", posted, "text", "it failed")
+	r := helper.call("ace_inbox", posted, "text", "it failed")
+	if got, err := io.ReadAll(apiClient{t, strings.TrimSuffix(url, "/mcp"), secret}.open("GET", r.at("url"), nil).Body); string(got) != "it failed" {
+		t.Errorf("%s leads to %q: %v", r.at("url"), got, err)
+	}
+	direct.refused("ace_inbox", posted, "invalid_argument", "does not name one message")
+	unconfined.refused("ace_inbox", send("team/alice", "private"), "invalid_argument", "identity's own")
+	helper.refused("ace_inbox", send("team", strings.Repeat("a", 3<<20+1)), "invalid_argument", "at most 3 MiB")
+
+	p.Must("--as", "bob", "room", "withdraw", r.at("messageId"))
+	helper.refused("ace_inbox", posted, "invalid_argument", "withdrawn")
+}
+
 func TestAnswerToAWithdrawnPostSaysSo(t *testing.T) {
 	t.Parallel()
 	p := clitest.NewRoom(t)

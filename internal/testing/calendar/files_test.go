@@ -76,6 +76,22 @@ func TestCopyOfExpiredFileIsKeptFor30DaysAfterTheNotice(t *testing.T) {
 	}
 }
 
+func TestCopyOfDeliveredPostIsKeptFor30Days(t *testing.T) {
+	a, b := contacts(t)
+	a.must("room", "create", "team")
+	a.must("room", "invite", "team", b.id)
+	b.must("pull")
+	b.must("room", "accept", "team")
+	a.on(0, a, b, a)
+	clitest.MustWrite(t, a.Dir+"/log", "content")
+	a.must("send", "team", "--file", a.Dir+"/log")
+	a.on(0, b, a)
+	a.on(29, a)
+	a.hasCopies(1)
+	a.on(31, a)
+	a.hasCopies(0)
+}
+
 func TestOwnerDeletesCopyOfExpiredFile(t *testing.T) {
 	testsize.Long(t)
 	for _, command := range []string{"file cancel ID", "outbox abandon ID --yes", "trash delete ID --yes", "contact block PEER --yes", "contact forget PEER --yes"} {
