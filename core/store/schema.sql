@@ -214,7 +214,7 @@ CREATE INDEX outbox_due ON outbox (next_attempt_at) WHERE state = 'pending';
 CREATE UNIQUE INDEX outbox_request ON outbox (peer, request_id) WHERE request_id <> '';
 CREATE INDEX outbox_thread_pending ON outbox (peer, thread_id, type) WHERE state = 'pending' AND thread_id <> '';
 CREATE INDEX outbox_thread ON outbox (peer, thread_id) WHERE thread_id <> '';
-CREATE INDEX outbox_started ON outbox (first_attempt_at) WHERE state = 'pending' AND attempts > 0;
+CREATE INDEX outbox_started ON outbox (first_attempt_at) WHERE state = 'pending' AND attempts > 0 AND (deadline = 0 OR type = 'ace-toolkit:file:1');
 CREATE INDEX outbox_deadline ON outbox (deadline) WHERE state = 'pending' AND deadline <> 0;
 CREATE INDEX outbox_settled ON outbox (settled_at) WHERE state <> 'pending';
 CREATE INDEX outbox_held ON outbox (held_until) WHERE state = 'pending_approval';
@@ -685,19 +685,6 @@ CREATE TABLE room_pairing (
   room    TEXT NOT NULL
 ) STRICT, WITHOUT ROWID;
 
--- Control messages that are queued again until they arrive. message_id is '' before the
--- first one is queued.
--- For a task that announces the end of a membership: unconfirmed counts its messages that a
--- relay accepted and that expired without a receipt. earlier_id is the last of them, or ''.
-CREATE TABLE room_task (
-  peer       TEXT NOT NULL,
-  room       TEXT NOT NULL,
-  type       TEXT NOT NULL,
-  message_id TEXT NOT NULL,
-  expires_at INTEGER NOT NULL,
-  PRIMARY KEY (peer, room, type)
-) STRICT, WITHOUT ROWID;
-
 -- Members' permits that have been forwarded to this identity and not yet used.
 CREATE TABLE room_permit (
   room      TEXT NOT NULL,
@@ -756,9 +743,10 @@ CREATE TABLE awaited (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX awaited_thread ON awaited (thread_id);
 
--- The names under which an agent has run.
+-- The names under which an agent has run. local is 1 if it has run or written without a token.
 CREATE TABLE agent (
-  name TEXT PRIMARY KEY
+  name  TEXT PRIMARY KEY,
+  local INTEGER NOT NULL DEFAULT 0
 ) STRICT, WITHOUT ROWID;
 
 -- Who queued a message. exchange is the key that the peer's answers have. agent is '' for
@@ -774,6 +762,8 @@ CREATE TABLE agent_outgoing (
 CREATE INDEX agent_outgoing_exchange ON agent_outgoing (peer, exchange, agent <> '', seq);
 
 -- Where a received message goes. A message without a row is for nobody in particular.
+-- read_by is the instance that has read it since the claim, or '-' for a command. reported is the
+-- state of which the owner was told.
 CREATE TABLE agent_mail (
   message_id      TEXT NOT NULL,
   peer            TEXT NOT NULL,
@@ -781,9 +771,11 @@ CREATE TABLE agent_mail (
   agent           TEXT NOT NULL DEFAULT '', -- whom it is for; '' for any agent, '-' for none
   instance        TEXT NOT NULL DEFAULT '', -- has it for as long as that instance runs
   holder          TEXT NOT NULL DEFAULT '', -- the name of the agent that claimed it last
-  announced       TEXT NOT NULL DEFAULT '', -- the instance or cursor that was notified last
   author          TEXT NOT NULL DEFAULT '', -- for a message between own agents; '-' for no name
   author_instance TEXT NOT NULL DEFAULT '',
+  claimed_at      INTEGER NOT NULL DEFAULT 0,
+  read_by         TEXT NOT NULL DEFAULT '',
+  reported        TEXT NOT NULL DEFAULT '',
   PRIMARY KEY (message_id, peer),
   FOREIGN KEY (message_id, peer) REFERENCES message (message_id, peer) ON DELETE CASCADE
 ) STRICT, WITHOUT ROWID;
@@ -795,8 +787,8 @@ CREATE TABLE room_question (
 ) STRICT, WITHOUT ROWID;
 
 -- The cursors of named agents that have been notified of a message. A message can pass from
--- one agent to another and back, so each cursor has its own row. agent_mail.announced has
--- only instances, which keep a message for as long as they run.
+-- one agent to another and back, so each cursor has its own row. The cursor of an instance or
+-- a remote session is the agent's name, '@' and its ID.
 CREATE TABLE agent_announced (
   message_id TEXT NOT NULL,
   peer       TEXT NOT NULL,
@@ -1009,7 +1001,9 @@ END;
 -- sender says whose rules of the policy apply. approval is a feature.Approval: 0 not needed,
 -- 1 missing, 2 given. stopped is 1 if the post was denied, withdrawn or abandoned.
 -- token names the API token that wrote the post, or is ''. earlier is 1 if this identity has
--- entered the post's room again since it wrote the post.
+-- entered the post's room again since it wrote the post. roster is the number of the author's
+-- roster, or 0. clock_offset is how far the relay's clock was ahead of this machine's when it
+-- wrote an own post, or NULL if that was unknown.
 CREATE TABLE post (
   id         TEXT PRIMARY KEY,
   room       TEXT NOT NULL,
@@ -1025,7 +1019,9 @@ CREATE TABLE post (
   stopped    INTEGER NOT NULL DEFAULT 0,
   sealed     BLOB NOT NULL DEFAULT x'',
   token      TEXT NOT NULL DEFAULT '',
-  earlier    INTEGER NOT NULL DEFAULT 0
+  earlier    INTEGER NOT NULL DEFAULT 0,
+  roster     INTEGER NOT NULL DEFAULT 0,
+  clock_offset INTEGER
 ) STRICT;
 CREATE UNIQUE INDEX post_key ON post (room, key, author);
 CREATE INDEX post_timeline ON post (room, written_at, author, key);
@@ -1088,9 +1084,10 @@ CREATE TRIGGER mail_moved AFTER UPDATE OF folder ON mail WHEN NEW.folder <> OLD.
     AND NEW.source > 0 AND NOT NEW.seen;
 END;
 
--- The withdrawals that this identity has made or received; see room/withdraw.go. role is the
+-- The withdrawals that this identity has made or received; see room/post. role is the
 -- sender's: author, owner or sharer. applied is 0 until the post has arrived. request_id is the
--- idempotency key of this identity's own post, or ''.
+-- idempotency key of this identity's own post, or ''. key is the author's ID for the post, or ''
+-- if an earlier release has stored the withdrawal.
 CREATE TABLE room_withdrawal (
   seq     INTEGER PRIMARY KEY,
   post_id TEXT NOT NULL,
@@ -1101,6 +1098,7 @@ CREATE TABLE room_withdrawal (
   applied INTEGER NOT NULL,
   at      INTEGER NOT NULL,
   request_id TEXT NOT NULL,
+  key     TEXT NOT NULL DEFAULT '',
   UNIQUE (post_id, sender, role)
 ) STRICT;
 CREATE INDEX room_withdrawal_sender ON room_withdrawal (sender, applied);
@@ -1134,9 +1132,10 @@ CREATE INDEX room_shared_sharer ON room_shared (sharer, room);
 CREATE INDEX room_shared_author ON room_shared (author);
 CREATE INDEX room_shared_key ON room_shared (room, key);
 
--- Withdrawals, shares and their notices that a member has not confirmed; see room/post_tasks.go.
--- body has no text of a post. message_id is '' while no message is queued.
-CREATE TABLE room_post_task (
+-- The control messages of rooms that a member has not confirmed; see room/queue. A task with an
+-- empty body stands for the sender's present state. body has no text of a post. message_id is ''
+-- while no message is queued.
+CREATE TABLE room_task (
   seq        INTEGER PRIMARY KEY AUTOINCREMENT,
   room       TEXT NOT NULL,
   peer       TEXT NOT NULL,
@@ -1146,7 +1145,8 @@ CREATE TABLE room_post_task (
   try_at     INTEGER NOT NULL,
   expires_at INTEGER NOT NULL
 ) STRICT;
-CREATE INDEX room_post_task_due ON room_post_task (try_at);
+CREATE INDEX room_task_due ON room_task (try_at);
+CREATE INDEX room_task_peer ON room_task (peer, room, type, body);
 
 -- The posts that this identity has shared, in the order of sharing. task may be finished.
 CREATE TABLE room_share_post (
@@ -1192,3 +1192,87 @@ CREATE INDEX news_denied ON news (code, at) WHERE kind = 'message.denied';
 
 -- The upkeep of rooms looks for rejected copies of posts after each fetch.
 CREATE INDEX outbox_rejected ON outbox (remote_code) WHERE state = 'rejected';
+
+-- A message between own agents has a row here if a token, an agent or a handler wrote it. token
+-- is '' unless an API token did. For a notice, that is the writer of the own post.
+CREATE TABLE agent_mail_writer (
+  message_id TEXT NOT NULL,
+  peer       TEXT NOT NULL,
+  token      TEXT NOT NULL,
+  PRIMARY KEY (message_id, peer),
+  FOREIGN KEY (message_id, peer) REFERENCES message (message_id, peer) ON DELETE CASCADE
+) STRICT, WITHOUT ROWID;
+
+-- The API token that wrote an outgoing message. That of a post is in the table post.
+CREATE TABLE outbox_token (
+  message_id TEXT PRIMARY KEY REFERENCES outbox (message_id) ON DELETE CASCADE,
+  token      TEXT NOT NULL
+) STRICT, WITHOUT ROWID;
+
+-- The peers for whom copies of posts wait, or have waited; see core/delivery/parking.go.
+CREATE TABLE absent_peer (
+  peer       TEXT PRIMARY KEY,
+  probe      TEXT NOT NULL,    -- the copy that stays on the retry schedule, or '' after the peer's return
+  held_until INTEGER NOT NULL, -- until then, a relay holds a packet of every parked copy
+  resumed_at INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+
+-- The messages that a peer could not decrypt; see core/delivery/resend.go.
+CREATE TABLE undecrypted (
+  message_id TEXT PRIMARY KEY REFERENCES outbox (message_id) ON DELETE CASCADE,
+  issued_at  INTEGER NOT NULL, -- of the peer's descriptor at the last rejection
+  resends    INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+
+-- What a withdrawal needs of a post whose content is deleted. left_here is 0 for an own post of
+-- which no copy has left this machine.
+CREATE TABLE room_deleted_post (
+  id         TEXT PRIMARY KEY,
+  room       TEXT NOT NULL REFERENCES room (id) ON DELETE CASCADE,
+  author     TEXT NOT NULL,
+  key        TEXT NOT NULL,
+  message_id TEXT NOT NULL,
+  written_at INTEGER NOT NULL,
+  roster     INTEGER NOT NULL,
+  left_here  INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
+CREATE INDEX room_deleted_post_room ON room_deleted_post (room);
+CREATE INDEX room_deleted_post_message ON room_deleted_post (message_id);
+
+CREATE TRIGGER post_deleted AFTER DELETE ON post
+WHEN EXISTS (SELECT 1 FROM room WHERE id = OLD.room AND state <> 'unknown') BEGIN
+  INSERT INTO room_deleted_post VALUES (OLD.id, OLD.room, OLD.author, OLD.key, OLD.message_id, OLD.written_at, OLD.roster, OLD.approval <> 1)
+    ON CONFLICT DO UPDATE SET message_id = excluded.message_id, written_at = excluded.written_at, roster = excluded.roster;
+END;
+
+CREATE TRIGGER shared_post_deleted AFTER DELETE ON room_shared
+WHEN EXISTS (SELECT 1 FROM room WHERE id = OLD.room) BEGIN
+  INSERT INTO room_deleted_post VALUES (OLD.post_id, OLD.room, OLD.author, OLD.key, '', OLD.written_at, 0, 1) ON CONFLICT DO NOTHING;
+END;
+
+-- The members that may have restored a backup. asked is 1 until this identity has repeated its
+-- withdrawals for the member, which it does not do before next_at.
+CREATE TABLE room_repetition (
+  room    TEXT NOT NULL REFERENCES room (id) ON DELETE CASCADE,
+  peer    TEXT NOT NULL,
+  asked   INTEGER NOT NULL,
+  next_at INTEGER NOT NULL,
+  PRIMARY KEY (room, peer)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX room_repetition_due ON room_repetition (next_at) WHERE asked;
+
+-- The incoming files that claim to be posts, and are arriving or were refused. examined is 1 if the
+-- timeline reflects the end of the transfer. entry is the file's mark there, or 0.
+CREATE TABLE room_file (
+  message_id TEXT NOT NULL,
+  peer       TEXT NOT NULL,
+  outgoing   INTEGER NOT NULL,
+  post_id    TEXT NOT NULL,
+  thread_id  TEXT NOT NULL,
+  examined   INTEGER NOT NULL,
+  entry      INTEGER NOT NULL,
+  PRIMARY KEY (message_id, peer, outgoing),
+  FOREIGN KEY (message_id, peer, outgoing) REFERENCES file (message_id, peer, outgoing) ON DELETE CASCADE
+) STRICT, WITHOUT ROWID;
+CREATE INDEX room_file_post ON room_file (post_id);
+CREATE INDEX room_file_open ON room_file (examined) WHERE examined = 0;
