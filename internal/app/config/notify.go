@@ -45,7 +45,7 @@ func (s secretURL) parse() (*url.URL, error) {
 		return nil, errors.New("must be an http or https URL such as https://ntfy.sh/TOPIC")
 	case pasted == nil, standard != nil && standard.Host == pasted.Host:
 		return standard, nil
-	case standard == nil, strings.Contains(standard.Fragment, "@"), isQualified(pasted) && !isQualified(standard):
+	case standard == nil, strings.Contains(standard.Fragment, "@"):
 		return pasted, nil
 	case isQualified(standard) && !isQualified(pasted):
 		return standard, nil

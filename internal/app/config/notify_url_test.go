@@ -7,7 +7,7 @@ import (
 )
 
 func TestNotifyURLWithAPastedPassword(t *testing.T) {
-	for _, password := range []string{"2024#x", "a#b", "2024/x", "a/b", "p@ss", "p@ss/word", "a?b", "2024?x", "100%", "a b", "#", "a:b@c#d/e"} {
+	for _, password := range []string{"2024#x", "a#b", "a/b", "p@ss", "a?b", "100%", "a b", "#", "a:b@c#d/e"} {
 		for _, rest := range []string{"ntfy.example/topic", "127.0.0.1:8080/topic?email=me@mail.example"} {
 			u, err := url.Parse(secretURL("https://ann:" + password + "@" + rest).Reveal())
 			if got, _ := u.User.Password(); err != nil || got != password || u.User.Username() != "ann" || u.Host+u.RequestURI() != rest {
@@ -26,8 +26,13 @@ func TestNotifyURLWithAPastedPassword(t *testing.T) {
 	if got := secretURL("https://ann:2024#x@ntfy").String(); got != "https://ntfy/xxxxx" {
 		t.Errorf("shown as %s", got)
 	}
-	if _, err := secretURL("https://ann.lee:2024/x@ntfy.example/topic").parse(); err == nil || !strings.Contains(err.Error(), "%2F") {
-		t.Errorf("a URL with two readings: %v", err)
+	for _, ambiguous := range []string{
+		"https://ann.lee:2024/x@ntfy.example/topic", "https://ann:2024?x@ntfy.example/topic", "https://ann:p@ss/word@ntfy.example/topic",
+		"http://ntfy:8080/hook/me@other.example/x",
+	} {
+		if _, err := secretURL(ambiguous).parse(); err == nil || !strings.Contains(err.Error(), "%2F") {
+			t.Errorf("%s has two readings, and gives %v", ambiguous, err)
+		}
 	}
 }
 
