@@ -31,7 +31,7 @@ func (r PublishedResult) Render(p *Page) {
 		p.Line("published the card")
 	}
 	if r.Nothing() {
-		p.Line("nothing to publish at %s", r.Relay)
+		p.Line("%s at %s", p.Label("nothing to publish", "your entry is up to date"), r.Relay)
 	}
 	if r.Handle != nil {
 		p.Line("reachable as %s", *r.Handle)

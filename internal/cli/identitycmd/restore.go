@@ -3,6 +3,7 @@ package identitycmd
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -74,7 +75,7 @@ type restoredResult struct {
 	Stopped []stoppedMessage `json:"stopped"`
 
 	publish string // the command that makes that check
-	retry   string // the command that queues a stopped message again
+	retry   string // the command that queues the stopped messages again
 }
 
 type stoppedMessage struct {
@@ -103,11 +104,12 @@ func (r restoredResult) Render(p *view.Page) {
 		p.Line("the keys were not compared with the ones that its relay knows")
 	}
 	if len(r.Stopped) > 0 {
-		sentence(p, "the backup's outbox had %s, which ace does not retry automatically:", view.Count(len(r.Stopped), "unfinished message"))
+		sentence(p, "the backup's outbox had %s, which ace does not retry automatically, because you may have withdrawn or abandoned some since:", view.Count(len(r.Stopped), "unfinished message"))
 		for _, m := range r.Stopped {
 			p.Line("  %s to %s", m.MessageID, view.ShortID(m.To))
 		}
-		sentence(p, "a file, an unapproved message or a step of a deal or task needs a new message; to queue a text again: %s", r.retry)
+		sentence(p, "a file, an unapproved message or a step of a deal or task needs a new message; to queue the texts again, such as posts that waited for an absent member:")
+		p.Line("  %s", r.retry)
 	}
 	if r.Pending {
 		sentence(p, "next: receive messages on this machine from now on: %s", r.publish)
@@ -160,16 +162,19 @@ func printRestored(ctx context.Context, a *command.Invocation, r *rekey.Restore)
 	answer := restoredResult{
 		BackupAt: r.Backup.CreatedAt, Includes: newBackupResult("", r.Backup, "", r.Contents).Includes, RelayCheck: r.RelayCheck, Pending: pending,
 		OldStore: view.OrNull(r.OldStore), publish: commandFor(a, r.Identity.Name, "publish"),
-		Stopped: []stoppedMessage{}, retry: commandFor(a, r.Identity.Name, "outbox retry MESSAGE_ID"),
+		Stopped: []stoppedMessage{},
 	}
 	if r.Contents != nil {
 		stopped, err := store.StoppedByBackup(ctx, r.Identity.StorePath())
 		if err != nil {
 			return apperr.WithHint(err, "the backup was restored; to see its unfinished messages: %s", commandFor(a, r.Identity.Name, "outbox list"))
 		}
+		retry := []string{"outbox retry"}
 		for _, m := range stopped {
 			answer.Stopped = append(answer.Stopped, stoppedMessage{m.MessageID, m.Peer})
+			retry = append(retry, m.MessageID[:view.MessageIDShown])
 		}
+		answer.retry = commandFor(a, r.Identity.Name, strings.Join(retry, " "))
 	}
 	if answer.identityResult, err = describe(a, r.Identity); err != nil {
 		return err

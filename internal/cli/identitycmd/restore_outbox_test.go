@@ -27,11 +27,11 @@ func TestRestoreListsTheOutboxAndRetrySendsIt(t *testing.T) {
 
 	for _, restore := range [][]string{{"--replace-store"}, {"--home", filepath.Join(s.Dir, "second")}} {
 		got := s.Must(append([]string{"identity", "backup", "restore", file, "--backup-passphrase-file", pass}, restore...)...)
-		if !strings.Contains(got, id) || !strings.Contains(got, "outbox retry") {
+		if !strings.Contains(got, id) || !strings.Contains(got, "outbox retry "+id[:8]+"\n") {
 			t.Errorf("restore %v printed: %s", restore, got)
 		}
 	}
-	s.Must("--home", filepath.Join(s.Dir, "second"), "outbox", "retry", id)
+	s.Must("--home", filepath.Join(s.Dir, "second"), "outbox", "retry", id[:8])
 	s.Must("--as", "bob", "pull")
 	if got := s.Must("--as", "bob", "inbox", "list"); strings.Count(got, "from the train") != 1 {
 		t.Errorf("bob has: %s", got)
