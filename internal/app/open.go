@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -99,7 +100,7 @@ func (a *App) OpenSettled(ctx context.Context, id *Identity, unasked bool) (*Ses
 			return nil, err
 		}
 		if relay == "" && !a.UsesMesh(id) {
-			return nil, ErrNoRelay(id)
+			return nil, a.ErrNoRelay(id)
 		}
 	}
 	s, err := a.Unlock(ctx, id)
@@ -110,8 +111,9 @@ func (a *App) OpenSettled(ctx context.Context, id *Identity, unasked bool) (*Ses
 }
 
 // ErrNoRelay returns the error for an identity without a home relay.
-func ErrNoRelay(id *Identity) error {
-	return apperr.Hintf(apperr.Usagef("the identity %q has no relay", id.Name), "set one with ace --as %s publish --relay URL, or configure [mesh] to use direct links; see ace help config", id.Name)
+func (a *App) ErrNoRelay(id *Identity) error {
+	return apperr.Hintf(apperr.Usagef("%s has no relay", view.Identity(id.Name)),
+		"set one with %s, or configure [mesh] to use direct links; see ace help config", a.CommandLine(id.Name, "publish --relay URL"))
 }
 
 // OpenLocal opens the identity to act as, for a command that needs no relay.

@@ -30,7 +30,7 @@ func Register(ctx context.Context, s *Session, code relayapi.RegistrationCode) e
 
 func publishWithCode(ctx context.Context, s *Session, code relayapi.RegistrationCode) error {
 	if s.Relay() == "" {
-		return ErrNoRelay(s.Identity())
+		return s.app.ErrNoRelay(s.Identity())
 	}
 	if code.Relay() == s.Relay() && code.Digest() != s.Identity().Settings.RegisteredWith {
 		if err := s.UseCode(ctx, code); err != nil {

@@ -105,7 +105,7 @@ func (s *Session) Run(ctx context.Context, o RunOptions, on func(Event)) error {
 	a := s.app
 	s.ran.Store(true)
 	if s.Relay() == "" && o.Mesh == nil && !a.UsesMesh(s.Identity()) {
-		return ErrNoRelay(s.Identity())
+		return s.app.ErrNoRelay(s.Identity())
 	}
 	if o.OnAlive != nil {
 		s.onAlive.Store(&o.OnAlive)

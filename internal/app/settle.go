@@ -6,7 +6,7 @@ import "context"
 func (a *App) Settle(ctx context.Context, s *Session) (*Session, error) {
 	if id := s.Identity(); s.Relay() == "" && !a.UsesMesh(id) {
 		s.Close()
-		return nil, ErrNoRelay(id)
+		return nil, a.ErrNoRelay(id)
 	}
 	return a.settled(ctx, s, true)
 }

@@ -49,7 +49,7 @@ func (s *Service) Join(ctx context.Context, r JoinRequest) (core.Pairing, error)
 	}
 	r.Petname, r.DisplayName = userinput.Trim(r.Petname), cmp.Or(userinput.Trim(r.DisplayName), s.DisplayName())
 	if s.Relay() == "" {
-		return core.Pairing{}, app.ErrNoRelay(s.Identity())
+		return core.Pairing{}, s.app.ErrNoRelay(s.Identity())
 	}
 	if err := s.LeaveLinkToOwner(ctx, r.Link.Inviter); err != nil {
 		return core.Pairing{}, err

@@ -70,7 +70,7 @@ func (s *Service) CreateLink(ctx context.Context, o core.LinkOptions) (core.Crea
 // CheckHomeRelay fails unless the session uses its home relay, which a link names.
 func (s *Service) CheckHomeRelay() error {
 	if s.Relay() == "" {
-		return app.ErrNoRelay(s.Identity())
+		return s.app.ErrNoRelay(s.Identity())
 	}
 	if s.app.IsTemporary(s.Identity(), s.Relay()) {
 		return apperr.Hintf(apperr.Usagef("%s is not the home relay of %s", s.Relay(), s.Identity().Name),

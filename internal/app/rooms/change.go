@@ -23,7 +23,7 @@ import (
 // "" for the name from other rooms.
 func (r Service) Create(ctx context.Context, name, ownName string) (room.Room, error) {
 	if r.s.Relay() == "" {
-		return room.Room{}, app.ErrNoRelay(r.s.Identity())
+		return room.Room{}, r.s.App().ErrNoRelay(r.s.Identity())
 	}
 	made, err := r.s.Rooms().Create(ctx, userinput.Trim(name), cmp.Or(ownName, r.peers.NameForRoom(ctx)), r.s.Relay())
 	return made, r.explain(err, made)

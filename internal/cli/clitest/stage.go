@@ -23,6 +23,8 @@ type Stage struct {
 	// Ahead is by how many seconds the clock of all that runs here is ahead of the
 	// system's.
 	Ahead atomic.Int64
+	// Skew is by how many seconds the clock of the commands is ahead of that of [Stage.Relay].
+	Skew atomic.Int64
 	// Timeout is the clock of --timeout, nil for that of the system.
 	Timeout app.TimeoutFunc
 }
@@ -44,11 +46,13 @@ func (s *Stage) IO(in string) command.IO {
 		In: strings.NewReader(in), Out: io.Discard, Err: io.Discard,
 		Getenv:   func(name string) (string, bool) { v, ok := s.Env[name]; return v, ok },
 		Unsetenv: func(name string) { delete(s.Env, name) },
-		Now:      func() int64 { return time.Now().Unix() + s.Ahead.Load() },
+		Now:      func() int64 { return s.now() + s.Skew.Load() },
 
 		WithTimeout: s.Timeout,
 	}
 }
+
+func (s *Stage) now() int64 { return time.Now().Unix() + s.Ahead.Load() }
 
 // Result is the exit status and output of a command.
 type Result struct {
@@ -84,7 +88,7 @@ func (s *Stage) Relay(options ...string) string {
 	stderr := &LockedBuffer{} // the activity line and what is said are two goroutines'
 	ended := make(chan int, 1)
 	o := s.IO("")
-	o.Out, o.Err = first, stderr
+	o.Out, o.Err, o.Now = first, stderr, s.now
 	go func() {
 		ended <- Run(ctx, append([]string{"relay", "serve", "--dev", "--data", filepath.Join(s.Dir, "relay")}, options...), o)
 		close(ended)

@@ -244,7 +244,7 @@ func (a *Invocation) checkUnattended(ctx context.Context, id *app.Identity) erro
 	if relay, err := a.HomeRelay(id); err != nil {
 		return err
 	} else if relay == "" && !a.Config().MeshOf(id.Name).On() {
-		return app.ErrNoRelay(id)
+		return a.ErrNoRelay(id)
 	}
 	sealed, err := id.Store.Encrypted()
 	if file := a.Options.Passphrase.File; err == nil && file != "" {

@@ -29,9 +29,9 @@ func TestDoctorChecksPublishedDocuments(t *testing.T) {
 			s.Must("card", "set", "--handle", "alice", "--no-publish", "--yes", "--confirm", "alice")
 		}},
 		{name: "down", code: "relay", severity: severityProblem, cause: func(s *clitest.Stage) { s.Env["ACE_RELAY"] = down }, repair: func(s *clitest.Stage) { delete(s.Env, "ACE_RELAY") }},
-		{name: "clock of a few seconds", code: "clock", severity: severityNotice, cause: func(s *clitest.Stage) { s.Ahead.Store(20) }, repair: func(s *clitest.Stage) { s.Ahead.Store(2) }},
-		{name: "clock behind", code: "clock", severity: severityWarning, cause: func(s *clitest.Stage) { s.Ahead.Store(-100) }, repair: func(s *clitest.Stage) { s.Ahead.Store(0) }},
-		{name: "clock ahead", code: "clock", severity: severityProblem, cause: func(s *clitest.Stage) { s.Ahead.Store(400) }, repair: func(s *clitest.Stage) { s.Ahead.Store(0) }},
+		{name: "clock of a few seconds", code: "clock", severity: severityNotice, cause: func(s *clitest.Stage) { s.Skew.Store(20) }, repair: func(s *clitest.Stage) { s.Skew.Store(2) }},
+		{name: "clock behind", code: "clock", severity: severityWarning, cause: func(s *clitest.Stage) { s.Skew.Store(-100) }, repair: func(s *clitest.Stage) { s.Skew.Store(0) }},
+		{name: "clock ahead", code: "clock", severity: severityProblem, cause: func(s *clitest.Stage) { s.Skew.Store(400) }, repair: func(s *clitest.Stage) { s.Skew.Store(0) }},
 		{name: "file of a relay", code: "dev_relay", severity: severityNotice, cause: func(s *clitest.Stage) {
 			clitest.Must(s.T, os.WriteFile(filepath.Join(s.Dir, "runtime/ace/dev-relay-stale.json"), []byte(`{"url":"`+down+`","pid":2147483000}`), 0o600))
 		}},

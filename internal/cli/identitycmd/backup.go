@@ -117,6 +117,8 @@ type backupResult struct {
 	Size     int64  `json:"size"`
 	// Files is always false: a backup has the messages of files, but not their content.
 	Files bool `json:"files"`
+
+	saveFiles string
 }
 
 func (r backupResult) Render(p *view.Page) {
@@ -138,7 +140,13 @@ func (r backupResult) Render(p *view.Page) {
 	if !slices.Contains(r.Includes, "store") {
 		sentence(p, "this backup has no rooms, contacts or messages; to keep them, create one with --include store")
 	}
-	sentence(p, "the content of files is not included; to take the received ones to another machine, first run ace --as %s file save --all in an empty folder", termtext.Line(r.Name))
+	sentence(p, "the content of files is not included; to take the received ones to another machine, first run %s in an empty folder", r.saveFiles)
+}
+
+// withHint adds the command that saves the files which a backup lacks.
+func (r backupResult) withHint(a *command.Invocation) backupResult {
+	r.saveFiles = commandFor(a, termtext.Line(r.Name), "file save --all")
+	return r
 }
 
 func newBackupResult(path string, c *keystore.BackupContents, keys string, held *store.Contents) backupResult {
@@ -203,7 +211,7 @@ func runBackupCreate(ctx context.Context, a *command.Invocation, args []string, 
 		return errors.Join(a.WrongPassphrase(id, err, pass), os.Remove(path))
 	}
 	a.Note(id, core.Note{Event: audit.BackupCreated, KELSeq: c.Seq})
-	return a.Print(newBackupResult(path, c, keysOpened, held))
+	return a.Print(newBackupResult(path, c, keysOpened, held).withHint(a))
 }
 
 // backupPath validates the path of a new backup.
@@ -285,7 +293,7 @@ func runBackupVerify(ctx context.Context, a *command.Invocation, file string, so
 	if err != nil {
 		return err
 	}
-	return a.Print(newBackupResult(f.Name(), c, keys, held))
+	return a.Print(newBackupResult(f.Name(), c, keys, held).withHint(a))
 }
 
 // openBackup opens a backup. Its mode is not checked, because it is encrypted.

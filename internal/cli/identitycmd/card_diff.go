@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
@@ -65,7 +64,7 @@ func runCardDiff(ctx context.Context, a *command.Invocation) error {
 	}
 	defer s.Close()
 	if s.Relay() == "" {
-		return app.ErrNoRelay(s.Identity())
+		return a.ErrNoRelay(s.Identity())
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()

@@ -147,7 +147,7 @@ func (o cardChange) open(ctx context.Context, a *command.Invocation, id *app.Ide
 	case relay != "":
 		return a.OpenAs(ctx, id)
 	case o.flags.Changed("handle"):
-		return nil, app.ErrNoRelay(id)
+		return nil, a.ErrNoRelay(id)
 	}
 	return a.Unlock(ctx, id)
 }

@@ -146,7 +146,7 @@ func compareWithRelay(ctx context.Context, a *command.Invocation, id *app.Identi
 		return "", err
 	}
 	if relay == "" {
-		return "", app.ErrNoRelay(id)
+		return "", a.ErrNoRelay(id)
 	}
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()

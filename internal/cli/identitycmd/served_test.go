@@ -35,7 +35,7 @@ func TestBareRecoveryListsOmittedSettings(t *testing.T) {
 	}
 	plan := bare.Must(recovering(s, "--from-relay", "dev")...)
 	for _, want := range []string{
-		"permits voided\tall", "ace --as default card set --pay ACCOUNT", "card set --erc8004", "card set --settlement stripe-link,stablecoin:ASSET",
+		"permits voided\tall", "ace card set --pay ACCOUNT", "card set --erc8004", "card set --settlement stripe-link,stablecoin:ASSET",
 		"card set --accept", "delegation publish FILE", "example:note:1", "profile install FILE", "connect PEER",
 	} {
 		if !strings.Contains(plan, want) {
@@ -62,7 +62,7 @@ func TestPermitAfterAFork(t *testing.T) {
 			if name == "bare" {
 				owner = otherMachine(s)
 			}
-			owner.Says(apperr.ExitOK, "after that, give it a permit: ace --as default "+command+" PEER", recovering(s, "--from-relay", "dev")...)
+			owner.Says(apperr.ExitOK, "after that, give it a permit: ace "+command+" PEER", recovering(s, "--from-relay", "dev")...)
 			owner.Must("maintain")
 			s.Must("--as", "bob", "pull")
 			s.Must("--as", "bob", "lookup", own)

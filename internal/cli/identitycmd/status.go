@@ -62,6 +62,7 @@ type statusResult struct {
 	ApprovalsPending    int                   `json:"approvals_pending"`
 	Quarantined         int                   `json:"quarantined"`
 	Warnings            []string              `json:"warnings"`
+	Absence             string                `json:"absence,omitempty"` // said once after an absence or a restore
 
 	Relays   view.RelayStates     `json:"relays"`   // the home relay first
 	Receiver *view.ReceiverResult `json:"receiver"` // null if no process receives
@@ -121,6 +122,9 @@ func (r statusResult) Render(p *view.Page) {
 	for _, w := range r.Warnings {
 		p.Row("warning", termtext.Line(w))
 	}
+	if r.Absence != "" {
+		p.Row("note", termtext.Line(r.Absence))
+	}
 }
 
 func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
@@ -179,7 +183,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	if absence == "" || st.ClockRefused { // a clock that is ahead looks like an absence
 		return a.Print(answer)
 	}
-	answer.Warnings = append(answer.Warnings, absence)
+	answer.Absence = absence
 	if err = a.Print(answer); err == nil {
 		told()
 	}

@@ -32,7 +32,7 @@ func TestRotateShowsItsPlanOnce(t *testing.T) {
 	s.Must("init", "--yes", "--no-publish", "--relay", "https://relay.example")
 	s.Must("config", "set", "passphrase.source", "none")
 	screen := onTerminal(s, "~/second.next-root\ny\n", "identity", "rotate", "--no-publish")
-	for _, want := range []string{"permits voided", "ace --as default publish", "ace --as default identity backup create"} {
+	for _, want := range []string{"permits voided", "ace publish", "ace identity backup create"} {
 		if strings.Count(screen, want) != 1 {
 			t.Errorf("want %q once:\n%s", want, screen)
 		}

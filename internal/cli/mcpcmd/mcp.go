@@ -135,7 +135,7 @@ func serveHTTP(ctx context.Context, a *command.Invocation, typed string, o mcp.O
 		}
 		defer l.Close()
 		if len(tokens) == 0 {
-			a.Warn("there is no token yet, so every request is refused; create one: ace --as %s token create NAME", s.Identity().Name)
+			a.Warn("there is no token yet, so every request is refused; create one: %s", a.CommandLine(s.Identity().Name, "token create NAME"))
 		}
 		if !o.PublicURL.IsZero() {
 			a.Say("your proxy must forward %s to %s", o.PublicURL, address)

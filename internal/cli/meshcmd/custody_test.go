@@ -96,7 +96,7 @@ func TestBlockErasesTheDepositorsPackets(t *testing.T) {
 	testsize.Long(t)
 	withAndWithoutNode(t, func(d *device, records []string) {
 		bob := d.idOf("bob")
-		d.Says(4, "erases 2 packets that it has left in custody", "contact", "block", bob)
+		d.Says(4, "erases 2 encrypted messages that it has left in custody", "contact", "block", bob)
 		d.has("custody status", ".held.entries == 3")
 		d.Must("contact", "block", bob, "--yes")
 		d.has("custody list", `[.records[].record] == ["`+records[0]+`"]`)

@@ -92,7 +92,7 @@ func awaitedRelay(a *command.Invocation, readyFile string) (url string, urls wir
 	}
 	url, err = a.HomeRelay(id)
 	if err == nil && url == "" {
-		err = app.ErrNoRelay(id)
+		err = a.ErrNoRelay(id)
 	}
 	return url, a.URLPolicy(id), err
 }
