@@ -60,5 +60,5 @@ func TestAnUnconfirmedWithdrawalNamesItsMemberAndPost(t *testing.T) {
 		t.Errorf("the entry names the post %q, want %q", got, postID)
 	}
 	p.Ahead.Store(0) // the server's process has the real time
-	stdioAgent(p, "alice").call("ace_inbox", object{"action": "conversation", "from": "team"}, "events.4.kind", "withdrawal_unconfirmed", "events.4.postId", postID)
+	stdioAgent(p, "alice").call("ace_inbox", object{"action": "conversation", "from": "team"}, "events.4.kind", "away", "events.5.kind", "withdrawal_unconfirmed", "events.5.postId", postID)
 }

@@ -39,7 +39,7 @@ func TestAllowAdmitsTheIdentityThatTheRefusalNames(t *testing.T) {
 	s, url := stageWithRelay(t, "--registration", "closed")
 	r := s.Try("init", "--yes", "--relay", url)
 	id := s.Must("identity", "show", "--jq", ".ace_id")
-	for _, want := range []string{id, "the relay is private", "ace relay allow", "ace relay invite", "ace --as default publish"} {
+	for _, want := range []string{id, "the relay is private", "ace relay allow", "ace relay invite", "ace publish"} {
 		if r.Status != apperr.ExitNotAllowed || !strings.Contains(strings.Join(strings.Fields(r.Err), " "), want) {
 			t.Fatalf("status %d, want %q in: %s", r.Status, want, r.Err)
 		}

@@ -85,7 +85,7 @@ func TestNoRetryIsAdvisedForAPostThatExpiresAfterALeave(t *testing.T) {
 	s.form("1", "bob")
 	s.run("bob send team handover")
 	s.run("bob room leave team --yes")
-	s.Ahead.Store(31 * clitest.Day)
+	s.Ahead.Store(91 * clitest.Day)
 	s.says(0, "you no longer share a room", "bob pull")
 }
 

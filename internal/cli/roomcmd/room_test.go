@@ -60,7 +60,7 @@ func TestOneLinkAdmitsItsPeopleAtAPrivateRelay(t *testing.T) {
 	s.says(0, `send team "Hello"`, "bob join --yes "+link)
 	s.says(0, "team/bob-2", "cy join --yes --display-name Bob "+link)
 	r := <-owner
-	if r.Status != 0 || strings.TrimSpace(r.Out) != link || strings.Count(r.Err, "has joined") != 2 {
+	if r.Status != 0 || strings.TrimSpace(r.Out) != link || strings.Count(r.Err, "has joined (") != 2 {
 		t.Fatalf("the owner's command: %+v", r)
 	}
 	s.run("bob pull") // the owner stays away from here on

@@ -18,7 +18,7 @@ import (
 var taskKinds = []string{withdrawType, shareType, sharedType}
 
 func (tx Tx) taskHandler() queue.Handler {
-	return queue.Handler{Kinds: taskKinds, IsOver: tx.isOver, Send: tx.sendTask}
+	return queue.Handler{Kinds: taskKinds, IsOver: tx.isOver, AwaitsExpiry: true, Send: tx.sendTask}
 }
 
 // RunTasks marks the files that will not arrive, and advances the withdrawals and shares that are due.
@@ -73,7 +73,7 @@ func (tx Tx) isOver(t queue.Task, last store.OutboxEntry) (bool, error) {
 		return true, tx.noteFailedShare(t, ShareFailedRefused)
 	case present && state != store.Rejected && isOverdueWithdrawal(t, tx.Now):
 		return false, tx.noteUnconfirmed(t)
-	case state == store.Pending, !present && last.State == store.Pending: // until the expiry is stored, a receipt may wait at the relay
+	case last.State == store.Pending:
 		return false, nil
 	case !present: // further attempts would prolong the contact with a former member
 		return true, tx.noteUnconfirmed(t)

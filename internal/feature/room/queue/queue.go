@@ -40,6 +40,9 @@ type Handler struct {
 	// IsOver reports whether a task has failed or expired, and records its outcome, also a delivery.
 	// last is the task's message in the outbox, or the zero entry. A delivered task always ends.
 	IsOver func(t Task, last store.OutboxEntry) (bool, error)
+	// AwaitsExpiry repeats a message only after its expiry is stored. Until then a receipt may wait
+	// at the relay, so IsOver cannot tell whether the message has failed.
+	AwaitsExpiry bool
 	// Send queues a task's message with [Queue.Send]. If there is none, the task ends, unless later
 	// asks for another try after a day.
 	Send func(t Task) (messageID string, later bool, err error)
@@ -208,7 +211,9 @@ func (q Queue) advance(t Task, h Handler) error {
 		return err
 	case over, state == store.Delivered:
 		return q.End(t)
-	case state == store.Pending, state == store.Rejected && q.tx.Now < last.SettledAt+Day: // the peer may lack a roster
+	case state == store.Pending, h.AwaitsExpiry && last.State == store.Pending:
+		return nil
+	case state == store.Rejected && q.tx.Now < last.SettledAt+Day: // the peer may lack a roster
 		return nil
 	}
 	_, err = q.Start(t, h)
