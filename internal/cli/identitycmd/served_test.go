@@ -30,12 +30,12 @@ func TestBareRecoveryListsOmittedSettings(t *testing.T) {
 
 	bare := otherMachine(s)
 	log := filepath.Join(s.Dir, ".local", "share", "ace", "identities", "default", "kel.json")
-	for _, want := range []string{`"permits_voided":null`, "no relay served a card", "no relay served a descriptor"} {
+	for _, want := range []string{`"permits_voided":null`, "no relay served a card", "no relay knows them"} {
 		bare.Says(apperr.ExitOK, want, recovering(s, "--kel", log, "--dry-run", "--json")...)
 	}
 	plan := bare.Must(recovering(s, "--from-relay", "dev")...)
 	for _, want := range []string{
-		"permits voided\tall", "ace card set --pay ACCOUNT", "card set --erc8004", "card set --settlement stripe-link,stablecoin:ASSET",
+		"permits voided\tall", "card set --pay ACCOUNT", "card set --erc8004", "card set --settlement stripe-link,stablecoin:ASSET",
 		"card set --accept", "delegation publish FILE", "example:note:1", "profile install FILE", "connect PEER",
 	} {
 		if !strings.Contains(plan, want) {
@@ -53,7 +53,7 @@ func TestPermitAfterAFork(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
 	clitest.SkipUnderRace(t)
-	for name, command := range map[string]string{"folder": "permit renew", "bare": "connect"} {
+	for name, command := range map[string]string{"folder": "--as default permit renew", "bare": "connect"} {
 		t.Run(name, func(t *testing.T) {
 			s := clitest.BesideRelay(t)
 			s.Must("identity", "delegate")
