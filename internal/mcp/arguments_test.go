@@ -15,7 +15,7 @@ import (
 // here becomes available to every agent.
 func TestScopesOfActions(t *testing.T) {
 	want := map[token.Scope][]string{
-		token.Read:      {"identity", "discover", "lookup", "requests", "peers", "read", "conversation", "search", "list", "list", "threads"},
+		token.Read:      {"identity", "discover", "lookup", "requests", "peers", "read", "conversation", "search", "file", "list", "list", "threads"},
 		token.Send:      {"send", "ask", "ack", "retry", "abandon", "withdraw"},
 		token.Connect:   {"import", "import_invitation", "publish", "connect", "join", "reject", "block"},
 		token.Admission: {"invite", "pair", "accept", "unblock", "create", "invite", "accept", "remove", "transfer", "leave"},

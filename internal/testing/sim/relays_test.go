@@ -147,7 +147,7 @@ func (h *host) relayServesSupersededLog() bool {
 				r.handler.ServeHTTP(served, httptest.NewRequest(http.MethodGet, r.url()+path+peer, nil))
 				document, _ := wire.Parse(served.Body.Bytes(), wire.MaxJSONDepth)
 				log, _ := document.Get("kel")
-				if old, err := h.w.kels.Verify(log, h.clock()); err == nil {
+				if old, err := h.w.kels.Verify(log, h.clock()); err == nil && pin != nil {
 					if outcome, _, _ := kel.Reconcile(old, pin); outcome == kel.Recovered {
 						return true
 					}
