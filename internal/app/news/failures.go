@@ -170,7 +170,7 @@ func (s *Reader) describeNews(f Failure) string {
 	case s.Identity().Settings.Reconnect:
 		return fmt.Sprintf("your contact with %s has lapsed, so your messages to it are queued; it %s; with %s you need not wait", peer, sealedpermit.Rule, ace("maintain"))
 	}
-	return fmt.Sprintf("your contact with %s has lapsed, so you cannot write to it yet; it %s; with %s you need not wait", peer, sealedpermit.Rule, ace("maintain"))
+	return fmt.Sprintf("your contact with %s has lapsed, so your messages do not reach it yet; it %s; with %s you need not wait", peer, sealedpermit.Rule, ace("maintain"))
 }
 
 // Reporter returns the task for the Reporter of [app.RunOptions] that tells an audience of

@@ -37,7 +37,7 @@ const (
 // Rule says when a lapsed contact resumes. The first two runs publish a descriptor and a
 // sealed permit, the third sends a request with it, and the fourth accepts that request.
 // Upkeep takes these steps, and only ace maintain runs it more than once an hour.
-const Rule = "resumes by itself once you have each run ace twice, in turn and between an hour and six days apart"
+const Rule = "resumes by itself, at the latest once you have each run ace twice, in turn and between an hour and six days apart"
 
 // Room returns how many sealed permits fit into a descriptor with these profiles and ext.
 func Room(profiles []descriptor.Profile, ext wire.Value) int {
