@@ -83,5 +83,9 @@ func (e UpkeepError) Line(p *Page) string {
 	if e.Peer != nil {
 		about = " for " + p.Peer(*e.Peer, nil)
 	}
-	return fmt.Sprintf("failed: %s%s: %s (%s)", e.Step, about, e.Error.Message, e.Error.Code)
+	step := e.Step
+	if p.TTY && step == "descriptor" {
+		step = "publishing your keys"
+	}
+	return fmt.Sprintf("failed: %s%s: %s (%s)", step, about, e.Error.Message, e.Error.Code)
 }
