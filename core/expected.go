@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// afterPullTimeout limits the pairing work that follows a pull, and the features' turn.
+	// afterPullTimeout limits each kind of work that follows a pull.
 	afterPullTimeout = 5 * time.Second
 	// A listener retries such work after a delay that doubles within these
 	// limits, in seconds.

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/inboxloop"
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
+	"github.com/ace-toolkit/ace/internal/sys/progress"
 )
 
 // PullReport counts the results of [Endpoint.Pull].
@@ -108,25 +109,27 @@ func (e *Endpoint) PullMessages(ctx context.Context, max int, on func(Event)) (P
 }
 
 func (e *Endpoint) pullInboxes(ctx context.Context, max int, observer inboxloop.Observer) (inboxloop.Report, error) {
-	var undecrypted bool
-	result := observer.Result
-	observer.Result = func(ctx context.Context, r delivery.Result) {
-		undecrypted = undecrypted || r.Code == fault.UnknownPrekey
-		result(ctx, r)
-	}
 	report, err := inboxloop.Pull(ctx, e.inboxConfig(), max, observer)
 	// The next pull or upkeep repeats what fails here.
 	if err == nil {
 		_ = e.noteOnline(ctx)
 	}
-	if err == nil && undecrypted { // the packet may be for another installation
-		_ = e.presence.FindOtherInstallation(ctx, e.config.Clock())
+	if err == nil && report.Fetched > 0 {
+		e.findOtherInstallation(ctx)
 	}
 	if len(e.relays) > 0 {
 		e.advanceAfterPull(ctx)
 	}
 	e.turnAfterPull(ctx)
 	return report, err
+}
+
+// findOtherInstallation follows a pull that has fetched something, because those packets no longer
+// reach another installation. The next such pull or upkeep repeats a search that fails.
+func (e *Endpoint) findOtherInstallation(ctx context.Context) {
+	ctx, cancel := progress.WithTimeout(ctx, afterPullTimeout)
+	defer cancel()
+	_ = e.presence.FindOtherInstallation(ctx, e.config.Clock())
 }
 
 // PullFormer is like [Endpoint.Pull] for the relays that the identity has left in the

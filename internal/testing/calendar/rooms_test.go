@@ -236,6 +236,15 @@ func TestReaderIsToldOfARestore(t *testing.T) {
 	wantCount(t, "the timeline", moved.must("room", "read", "team", "--all"), "You restored a backup", 1)
 }
 
+func TestMoveNamesThePostsWithoutAReceipt(t *testing.T) {
+	t.Parallel()
+	members := newWorld(t).team("ann", "bob")
+	members[1].post("unconfirmed")
+	moved := members[1].move()
+	moved.wasTold("had no receipt when your backup was made", 1)
+	moved.wasTold("expired", 0)
+}
+
 const elsewhere = "also in use on another machine"
 
 // lostOnOldMachine returns the ID of a post that the old installation has rejected for good.
@@ -269,6 +278,17 @@ func TestMessageForOldMachineReachesTheNewOne(t *testing.T) {
 	moved.has("hello")
 	moved.wasTold(elsewhere, 0)
 	ann.wantState(id, "delivered")
+}
+
+func TestOldMachineWarnsWhenItOpensAPost(t *testing.T) {
+	t.Parallel()
+	members := newWorld(t).team("ann", "bob")
+	ann, old := members[0], members[1]
+	old.move()
+	ann.post("hello")
+	old.must("pull") // no upkeep is due yet
+	old.has("hello")
+	old.wasTold(elsewhere, 1)
 }
 
 func TestRetrySendsAMessageThatCouldNotBeOpened(t *testing.T) {
