@@ -43,6 +43,8 @@ type Failure struct {
 	// Unchecked is set for an expired message if the relay has not been reached since, so
 	// that its receipt may be waiting there.
 	Unchecked bool
+	// Restored is set for a message that a backup has stopped.
+	Restored bool
 	// Resumes is set for a lapsed contact that a sealed permit is expected to bring back.
 	Resumes bool
 }
@@ -82,7 +84,7 @@ func (s *Reader) Failures(ctx context.Context, notice *Notice) (failures []Failu
 	return failures
 }
 
-// examine sets f.Room, f.PostID, f.Retryable, f.Unchecked and f.Resumes, and reports whether the failure is over.
+// examine fills in what the store says of the failure, and reports whether the failure is over.
 func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 	if f.Kind == store.NewsLapsed {
 		until, err := tx.ReconnectUntil(f.Peer)
@@ -105,7 +107,7 @@ func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 	if !ok || f.Kind != store.NewsExpired {
 		return false, err
 	}
-	f.Unchecked = e.State == store.Pending
+	f.Unchecked, f.Restored = e.State == store.Pending, e.Restored
 	if f.ContactEnded = e.Reason == delivery.ReasonRevoked && !e.Abandoned; f.ContactEnded {
 		return e.State != store.Expired || e.SettledAt != f.At, nil
 	}
@@ -156,6 +158,8 @@ func (s *Reader) describeNews(f Failure) string {
 		return fmt.Sprintf("message %s to %s expired, and no receipt has been fetched; to look for one, and otherwise send it again: %s", id, peer, ace("outbox retry "+id))
 	case f.Kind == store.NewsExpired && !f.Retryable:
 		return fmt.Sprintf("message %s to %s expired without a receipt; send it again as a new message; to see what it was: %s", id, peer, ace("outbox show "+id))
+	case f.Restored:
+		return fmt.Sprintf("message %s to %s had no receipt when your backup was made, and may or may not have arrived; to send it again: %s", id, peer, ace("outbox retry "+id))
 	case f.Kind == store.NewsExpired:
 		return fmt.Sprintf("message %s to %s expired without a receipt; to send it again: %s", id, peer, ace("outbox retry "+id))
 	case f.Kind == store.NewsRejected && f.Retryable:

@@ -75,6 +75,7 @@ type restoredResult struct {
 	Stopped []stoppedMessage `json:"stopped"`
 
 	publish string // the command that makes that check
+	list    string // the command that lists the stopped messages
 	retry   string // the command that queues the stopped messages again
 }
 
@@ -104,11 +105,9 @@ func (r restoredResult) Render(p *view.Page) {
 		p.Line("the keys were not compared with the ones that its relay knows")
 	}
 	if len(r.Stopped) > 0 {
-		sentence(p, "the backup's outbox had %s, which ace does not retry automatically, because you may have withdrawn or abandoned some since:", view.Count(len(r.Stopped), "unfinished message"))
-		for _, m := range r.Stopped {
-			p.Line("  %s to %s", m.MessageID, view.ShortID(m.To))
-		}
-		sentence(p, "a file, an unapproved message or a step of a deal or task needs a new message; to queue the texts again, such as posts that waited for an absent member:")
+		sentence(p, "the backup has %s without a receipt, which ace does not send again by itself, because you may have withdrawn some since; to see them: %s",
+			view.Count(len(r.Stopped), "sent message"), r.list)
+		sentence(p, "a file, an unapproved message or a step of a deal or task needs a new message; to send the texts again, which nobody then sees twice:")
 		p.Line("  %s", r.retry)
 	}
 	if r.Pending {
@@ -161,13 +160,13 @@ func printRestored(ctx context.Context, a *command.Invocation, r *rekey.Restore)
 	}
 	answer := restoredResult{
 		BackupAt: r.Backup.CreatedAt, Includes: newBackupResult("", r.Backup, "", r.Contents).Includes, RelayCheck: r.RelayCheck, Pending: pending,
-		OldStore: view.OrNull(r.OldStore), publish: commandFor(a, r.Identity.Name, "publish"),
+		OldStore: view.OrNull(r.OldStore), publish: commandFor(a, r.Identity.Name, "publish"), list: commandFor(a, r.Identity.Name, "outbox list"),
 		Stopped: []stoppedMessage{},
 	}
 	if r.Contents != nil {
 		stopped, err := store.StoppedByBackup(ctx, r.Identity.StorePath())
 		if err != nil {
-			return apperr.WithHint(err, "the backup was restored; to see its unfinished messages: %s", commandFor(a, r.Identity.Name, "outbox list"))
+			return apperr.WithHint(err, "the backup was restored; to see its unfinished messages: %s", answer.list)
 		}
 		retry := []string{"outbox retry"}
 		for _, m := range stopped {

@@ -8,6 +8,7 @@ import (
 // The warnings that an exception to a promise requires.
 var (
 	mayBeMissing  = regexp.MustCompile(`(?i)may (be missing|still (come|arrive)|have expired)`)
+	mayBeBack     = regexp.MustCompile(`withdrawn.* may be back`)
 	usedElsewhere = regexp.MustCompile(`(?i)(in use|used|published).* (another|other) (machine|installation)|(another|other) (machine|installation).* (uses|published)`)
 )
 

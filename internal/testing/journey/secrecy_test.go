@@ -39,6 +39,7 @@ func (w *world) checkWithdrawals(holdings map[*person]holding) {
 			case w.happened(m.withdrawnAt, by, restore) && by.wasTold(m.withdrawnAt, mayBeMissing, "room read "+m.room):
 			case w.happened(m.withdrawnAt, p, oldLaptop) && p.wasTold(0, usedElsewhere, "status"):
 			case w.areSeparated(by, p) && by.wasTold(w.step, unconfirmed, "room read "+m.room+" --limit 0"):
+			case w.happened(m.withdrawnAt, p, restore) && w.areSeparated(by, p) && p.wasTold(m.withdrawnAt, mayBeBack, "room read "+m.room+" --limit 0"):
 			case w.happened(m.withdrawnAt, p, restore):
 				w.report("secrecy", "a withdrawn post returns with a backup", "%s has %s, which %s has withdrawn", p, m.word, by)
 			case p.seat(m.room).everOut:
