@@ -100,7 +100,7 @@ type File struct {
 	// RoomID and Room are the ID and the local name of the room in which the file is a post,
 	// or "". A received file has them once it is complete.
 	RoomID, Room string
-	PostID       string // the ID of that post
+	PostID       string // the ID of that post, also while the file is unfinished
 	// WaitsFor is the side that must run its endpoint for the transfer to continue, as far as
 	// this side knows. It is "" unless the file is queued, relayed or receiving.
 	WaitsFor string
@@ -243,7 +243,9 @@ func describeReceived(tx *store.Tx, row store.File, f *File, now int64) error {
 	default:
 		f.State, f.Code = StateRefused, row.State
 	}
-	return nil
+	var err error
+	f.PostID, err = tx.PostIDOf(row.Peer, row.MessageID)
+	return err
 }
 
 func infoOf(row store.File) file.Info {

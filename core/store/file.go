@@ -121,7 +121,8 @@ func (tx *Tx) ReceivedFile(peer, messageID string) (File, bool, error) {
 // left out.
 func (tx *Tx) Files(prefix string) ([]File, error) {
 	return rows(tx, tx.scanFile, selectFile+`WHERE message_id IN (SELECT message_id FROM file WHERE message_id >= ?1 AND message_id < ?2
-			UNION ALL SELECT message_id FROM post WHERE id >= ?1 AND id < ?2 AND ?1 <> '')
+			UNION ALL SELECT message_id FROM post WHERE id >= ?1 AND id < ?2 AND ?1 <> ''
+			UNION ALL SELECT message_id FROM room_file WHERE post_id >= ?1 AND post_id < ?2 AND ?1 <> '')
 		AND (outgoing = 0 OR EXISTS (SELECT 1 FROM outbox o WHERE o.message_id = file.message_id)) ORDER BY +rowid`, prefix, prefix+"~")
 }
 

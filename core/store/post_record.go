@@ -84,10 +84,11 @@ func (tx *Tx) PostOfMessage(peer, messageID string) (p Post, ok bool, err error)
 }
 
 // PostIDOf returns the ID of the post that a message from a peer is, or that a message to the peer
-// delivers. It returns "" for another message.
+// delivers. An incoming file has that ID before it is complete. It returns "" for another message.
 func (tx *Tx) PostIDOf(peer, messageID string) (id string, err error) {
 	_, err = tx.get("SELECT p.id FROM "+postOfCopy+` WHERE c.message_id = ?1 AND +c.peer = ?2
-		UNION ALL SELECT id FROM post WHERE message_id = ?1 AND author = ?2`, []any{messageID, peer}, &id)
+		UNION ALL SELECT id FROM post WHERE message_id = ?1 AND author = ?2
+		UNION ALL SELECT post_id FROM room_file WHERE message_id = ?1 AND peer = ?2`, []any{messageID, peer}, &id)
 	return id, err
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/view"
 )
 
-// AbsenceNoticeSeconds is how long after its end an absence is still news.
-const AbsenceNoticeSeconds = 7 * 86400
+// absenceNoticeSeconds is how long after its end an absence is still news.
+const absenceNoticeSeconds = 7 * 86400
 
 // AbsenceNotice returns the sentences about a recent absence or restore of which a reader has not
 // been told, or "". The caller calls told once it has shown them. After a failure of the store,
@@ -19,7 +19,7 @@ func (s *Session) AbsenceNotice(ctx context.Context, reader string) (text string
 	var a store.Absence
 	var known, hasContact bool
 	err := s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
-		if a, err = tx.LastAbsence(s.Now()); err != nil || s.Now()-a.Until > AbsenceNoticeSeconds {
+		if a, err = tx.LastAbsence(s.Now()); err != nil || s.Now()-a.Until > absenceNoticeSeconds {
 			return err
 		}
 		if known, err = tx.ToldOfAbsence(reader, a); err == nil {

@@ -22,7 +22,7 @@ func (a *App) NotifyFindings(id *Identity) (list []core.Finding) {
 		list = append(list, core.Finding{
 			Code: "notify_url", Severity: core.SeverityWarning,
 			Message: fmt.Sprintf("the notice %q has not reached the address that was in notify.url at that time", f.Line),
-			Advice:  "check the setting", AdviceCommand: "config get notify.url",
+			Advice:  "ace retries it for a day; check the setting", AdviceCommand: "config get notify.url",
 		})
 	}
 	return list
@@ -40,7 +40,7 @@ func postFinding(last notify.Outcome, now int64) core.Finding {
 		f.Severity, f.Message = core.SeverityOK, "the last notice was posted to notify.url "+when
 	case last.Unconfirmed:
 		f.Message = fmt.Sprintf("the notice that was posted to notify.url %s may not have arrived: %s", when, last.Reason)
-		f.Advice, f.AdviceCommand = "if it is missing, check the server, and see what waits for you", "outbox list"
+		f.Advice, f.AdviceCommand = "this warning ends after a day, or with the next notice; if it is missing, check the server, and see what waits for you", "outbox list"
 	case last.Status == http.StatusTooManyRequests:
 		f.Advice = "the server limits the number of posts, so wait or use another address"
 	case last.Refused():

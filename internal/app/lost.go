@@ -16,9 +16,9 @@ import (
 
 // CommandLine returns an ace command for a hint. It uses the data folder and
 // configuration of this App, and acts as the named identity unless name is "". It omits
-// a flag whose variable has the same value, and a name that the owner has never had to know.
+// a flag whose variable has the same value, and the name of the only identity unless the user gave it.
 func (a *App) CommandLine(name, args string) string {
-	if name == view.UnnamedIdentity && a.Options.Identity == "" && a.isOnlyIdentity(name) {
+	if name != "" && a.Options.Identity == "" && a.IsOnlyIdentity(name) {
 		name = ""
 	}
 	line := "ace"
@@ -32,8 +32,8 @@ func (a *App) CommandLine(name, args string) string {
 	return line + " " + args
 }
 
-// isOnlyIdentity reports whether no other identity exists or is configured as the default.
-func (a *App) isOnlyIdentity(name string) bool {
+// IsOnlyIdentity reports whether no other identity exists or is configured as the default.
+func (a *App) IsOnlyIdentity(name string) bool {
 	names, err := keystore.List(a.IdentitiesDir())
 	return err == nil && slices.Equal(names, []string{name}) && cmp.Or(a.Config().DefaultIdentity, name) == name
 }

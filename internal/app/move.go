@@ -69,7 +69,7 @@ func (s *Session) PlanMove(ctx context.Context, relay string, handle *string) (m
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
 	if m.MovePlan, err = s.Endpoint().PlanMove(ctx); err != nil {
-		return m, m.explain(err)
+		return m, s.explainMove(m, err)
 	}
 	return m, nil
 }
@@ -80,11 +80,11 @@ func (s *Session) useRelay(ctx context.Context, id *Identity, relay string) erro
 	return s.load(ctx, id, s.Keys(), nil)
 }
 
-// explain adds a hint to an error that has left the identity at its old relay.
-func (m Move) explain(err error) error {
+// explainMove adds a hint to an error that has left the identity at its old relay.
+func (s *Session) explainMove(m Move, err error) error {
 	switch {
 	case HandleTaken(err):
-		return apperr.Hintf(err, "choose another handle: ace --as %s identity move %s --handle NAME", m.before.Name, m.To)
+		return apperr.Hintf(err, "choose another handle: %s", s.Command("identity move "+m.To+" --handle NAME"))
 	case fault.CodeOf(err).Category() == fault.Transient && m.keepsHome:
 		return apperr.WithHint(err, "your relays have not changed; try again later")
 	case fault.CodeOf(err).Category() == fault.Transient:
@@ -107,7 +107,7 @@ func (s *Session) Move(ctx context.Context, m Move, on func(core.Event)) (r Move
 	}
 	if err != nil {
 		s.undoMove(context.WithoutCancel(ctx), m)
-		return r, m.explain(err)
+		return r, s.explainMove(m, err)
 	}
 	// Contacts are told first, so that fewer packets arrive after the fetch.
 	if r.Upkeep, err = s.Endpoint().Upkeep(ctx); err != nil {

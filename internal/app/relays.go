@@ -45,7 +45,7 @@ func (s *Session) PlanAddRelay(ctx context.Context, relay string) (Move, error) 
 	}
 	if len(relays) > core.MaxRelays {
 		return Move{}, apperr.Hintf(apperr.Usagef("an identity can have at most %d relays", core.MaxRelays),
-			"remove one first: ace --as %s identity relay remove URL", s.Identity().Name)
+			"remove one first: %s", s.Command("identity relay remove URL"))
 	}
 	asking, cancel := a.Deadline(ctx)
 	defer cancel()
@@ -65,13 +65,13 @@ func (s *Session) PlanRemoveRelay(ctx context.Context, relay string) (Move, erro
 	case err != nil:
 		return Move{}, err
 	case !slices.Contains(relays, url):
-		return Move{}, apperr.Hintf(apperr.Usagef("%s is not a relay of %s", url, id.Name), "see ace --as %s identity relay list", id.Name)
+		return Move{}, apperr.Hintf(apperr.Usagef("%s is not a relay of %s", url, id.Name), "see %s", s.Command("identity relay list"))
 	case len(relays) == 1:
 		return Move{}, apperr.Hintf(apperr.Usagef("%s is the only relay of %s", url, id.Name),
-			"replace it with ace --as %s identity move URL, or leave it with ace --as %[1]s unpublish", id.Name)
+			"replace it with %s, or leave it with %s", s.Command("identity move URL"), s.Command("unpublish"))
 	case url == relays[0]:
 		return Move{}, apperr.Hintf(apperr.Usagef("%s is the home relay, which holds your card and handle", url),
-			"leave it by making another relay your home: ace --as %s identity move %s", id.Name, relays[1])
+			"leave it by making another relay your home: %s", s.Command("identity move "+relays[1]))
 	}
 	m, err := s.planRelays(ctx, without(relays[1:], url))
 	m.From = url

@@ -77,7 +77,7 @@ func chainFinding(c core.ReplyChain) core.Finding {
 	return core.Finding{
 		Code: "reply_chain", Severity: core.SeverityWarning, Peer: c.Peer,
 		Message: fmt.Sprintf("possible loop: your agent or handler has answered %s %d times in a row", name, c.Replies),
-		Advice:  "if the peer also answers automatically, limit the replies", AdviceCommand: "config set policy.budget.peer_per_hour 10",
+		Advice:  "this warning ends after an hour without such a reply; if the peer also answers automatically, limit the replies", AdviceCommand: "config set policy.budget.peer_per_hour 10",
 	}
 }
 

@@ -73,11 +73,16 @@ func messagesResult(l *list, next int64) result {
 
 // scan pages through the messages that walk reports from a position on.
 func (c *call) scan(ctx context.Context, walk func(from mailbox.Position, hit func(mailbox.Message) error) error) (r result, found bool, err error) {
+	return c.scanInto(ctx, c.newList(defaultPage), walk)
+}
+
+// scanInto is [call.scan] for a caller that uses the rest of the page.
+func (c *call) scanInto(ctx context.Context, page *list, walk func(from mailbox.Position, hit func(mailbox.Message) error) error) (r result, found bool, err error) {
 	position, err := c.position()
 	if err != nil {
 		return r, false, err
 	}
-	page, last := c.newList(defaultPage), mailbox.Position(0)
+	var last mailbox.Position
 	err = walk(mailbox.Position(position), func(m mailbox.Message) error {
 		if !c.sees(ctx, m) {
 			return nil
@@ -137,13 +142,14 @@ func (c *call) search(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	return c.awaitMatches(ctx, warnings, func(ctx context.Context) (result, bool, error) {
-		r, found, err := c.scan(ctx, func(from mailbox.Position, hit func(mailbox.Message) error) error {
+		page := c.newList(defaultPage)
+		r, found, err := c.scanInto(ctx, page, func(from mailbox.Position, hit func(mailbox.Message) error) error {
 			return c.session.Mailbox().Search(ctx, mailbox.Query{Filter: f, Cursor: from}, hit)
 		})
-		if err != nil || c.args.has("cursor") {
-			return r, found, err
+		if err == nil && !c.args.has("cursor") {
+			err = c.addSharedMatches(ctx, &r, page, f)
 		}
-		return r, found, c.noteSharedMatches(ctx, r, f)
+		return r, found, err
 	})
 }
 

@@ -26,7 +26,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/serve"
 	"github.com/ace-toolkit/ace/internal/app/token"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
-	"github.com/ace-toolkit/ace/internal/feature/room"
 )
 
 const (
@@ -251,7 +250,7 @@ func (s *Server) run(ctx context.Context, t tool, raw []byte, authorize authorit
 		return r, err
 	}
 	defer done(false)
-	ctx = room.WithToken(agents.WithToken(consumer.context(ctx), caller.Name), caller.Name)
+	ctx = agents.WithToken(consumer.context(ctx), caller.Name)
 	c.lifetime = ctx
 	c.args, c.caller, c.endpoint = args, caller, s.session.Endpoint()
 	limited, cancel := s.app.Deadline(ctx)

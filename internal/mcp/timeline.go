@@ -20,13 +20,21 @@ const timelineBatch = 64
 func (c *call) timeline(ctx context.Context, roomID string, f mailbox.Filter) (r result, found bool, err error) {
 	posts, events, matches := c.newList(defaultPage), []object{}, f.Matcher()
 	var lastPost *string
+	var shown []rooms.Entry
+	in, _, err := c.session.Rooms().Find(ctx, roomID)
+	if err != nil {
+		return r, false, err
+	}
+	if absence := c.rooms().AbsenceBeside(ctx, in, nil); absence != "" {
+		posts.spend(absence) // the result has at most this text
+	}
 	add := func(e rooms.Entry) bool {
 		if !e.IsPost() {
 			event := object{"kind": e.Kind, "at": e.At, "aceId": e.Member.ID, "afterMessageId": lastPost}
 			c.describeEntry(event, c.concealEntry(e))
 			fits := posts.spend(event) || len(events)+len(posts.entries) == 0
 			if fits {
-				events = append(events, event)
+				events, shown = append(events, event), append(shown, e)
 			}
 			return fits
 		}
@@ -38,9 +46,10 @@ func (c *call) timeline(ctx context.Context, roomID string, f mailbox.Filter) (r
 	}
 	finish := func(cursor any) (result, bool, error) {
 		r := messagesResult(posts, 0)
-		r.members["cursor"], r.members["events"], r.untrusted = cursor, events, append(r.untrusted, "events[].text")
-		if slices.ContainsFunc(events, func(event object) bool { return event["shared"] != nil }) {
-			r.untrusted = append(r.untrusted, "events[].shared")
+		r.members["cursor"] = cursor
+		r.addEvents(events)
+		if absence := c.rooms().AbsenceBeside(ctx, in, shown); absence != "" {
+			r.members["absence"] = absence
 		}
 		return r, cursor != nil || len(posts.entries) > 0, nil
 	}
@@ -65,14 +74,36 @@ func (c *call) timeline(ctx context.Context, roomID string, f mailbox.Filter) (r
 	}
 }
 
-// noteSharedMatches tells the caller of a search about the shared posts that match. They are no
-// messages, so the result only says where to read them.
-func (c *call) noteSharedMatches(ctx context.Context, r result, f mailbox.Filter) error {
+// addEvents adds the entries of timelines that are no posts.
+func (r *result) addEvents(events []object) {
+	r.members["events"], r.untrusted = events, append(r.untrusted, "events[].text")
+	if slices.ContainsFunc(events, func(event object) bool { return event["shared"] != nil }) {
+		r.untrusted = append(r.untrusted, "events[].shared")
+	}
+}
+
+// addSharedMatches adds the shared posts that match a search to its first page, in the space that
+// the messages have left. They are events, as in a timeline, so that no caller takes one for a
+// message from its stated author.
+func (c *call) addSharedMatches(ctx context.Context, r *result, page *list, f mailbox.Filter) error {
 	hits, err := c.rooms().SearchShared(ctx, f)
 	hits = slices.DeleteFunc(hits, func(h rooms.SharedHit) bool { return c.caller.Only != "" && h.With().ID != c.caller.Only })
-	if len(hits) > 0 {
-		r.members["warning"] = fmt.Sprintf("shared posts that also match: %d; the newest is %s, in the events of the action conversation with from %s",
-			len(hits), hits[0].PostID, hits[0].Room.Name)
+	if len(hits) == 0 {
+		return err
 	}
-	return err
+	events := []object{}
+	for _, h := range hits[:min(len(hits), page.limit)] {
+		event := object{"kind": h.Entry.Kind, "at": h.Entry.At, "room": h.Room.Name, "roomId": h.Room.ID}
+		c.describeEntry(event, c.concealEntry(h.Entry))
+		if !page.spend(event) && len(events)+len(page.entries) > 0 {
+			break
+		}
+		events = append(events, event)
+	}
+	r.addEvents(events)
+	if rest := hits[len(events):]; len(rest) > 0 {
+		r.members["warning"] = fmt.Sprintf("matching shared posts that do not fit: %d; narrow the query, or find the next, %s, in the events of the action conversation with from %s",
+			len(rest), rest[0].PostID, rest[0].Room.Name)
+	}
+	return nil
 }

@@ -39,7 +39,11 @@ func (m *model) askPassphrase(ctx context.Context, identity string) ([]byte, err
 		}
 		intro := "The keys of this identity are encrypted."
 		if m.startup.opening {
-			intro += " On Linux, ace --as " + identity + " unlock skips this prompt until you log out."
+			ace := "ace"
+			if !m.app.IsOnlyIdentity(identity) {
+				ace += " --as " + identity
+			}
+			intro += " On Linux, " + ace + " unlock skips this prompt until you log out."
 		}
 		f := &widget.Form{
 			Title: "Unlock " + identity, Verb: "unlock",

@@ -88,7 +88,8 @@ func audienceOf(ctx context.Context, s *app.Session, c conversation) (title draw
 	return title, in.Mentionable(s.ACEID()), err
 }
 
-// finishRoomPage adds the members, and the end of the user's membership, to a transcript.
+// finishRoomPage adds to a transcript the members, the end of the user's membership, and the days from
+// which posts may still come.
 func finishRoomPage(ctx context.Context, s *app.Session, p page, roomID string) (page, error) {
 	in, err := rooms.Of(s).Find(ctx, roomID)
 	if err != nil {
@@ -100,6 +101,15 @@ func finishRoomPage(ctx context.Context, s *app.Session, p page, roomID string) 
 			p.doc.Gap().Text(theme.Warn, "! You are no longer a member. You keep the posts.")
 		}
 		return p, nil
+	}
+	var events []rooms.Entry
+	for _, item := range p.messages {
+		if item.event != nil {
+			events = append(events, *item.event)
+		}
+	}
+	if absence := rooms.Of(s).AbsenceBeside(ctx, in, events); absence != "" && !p.newer {
+		p.doc.Gap().Text(theme.Muted, absence)
 	}
 	names := []string{"you"}
 	for _, member := range in.Present() {

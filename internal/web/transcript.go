@@ -83,7 +83,7 @@ func (r *request) readTimeline(in room.Room) (t transcript, err error) {
 	} else if err != nil {
 		return t, err
 	}
-	t.older, t.newer, t.absence = p.Older, p.Newer, service.AbsenceBeside(ctx, in, p)
+	t.older, t.newer, t.absence = p.Older, p.Newer, service.AbsenceBeside(ctx, in, p.Entries)
 	for _, e := range p.Entries {
 		t.entries = append(t.entries, entry{cursor: string(e.Cursor), message: e.Post, event: r.event(e)})
 	}

@@ -25,7 +25,7 @@ func (x *exam) checkRefusedFiles(tx *store.Tx) error {
 	}
 	if tooLarge > 0 {
 		x.add(Warning, "files_refused", "you refused %s of up to %s, because files.max_size is %s", count(tooLarge, "file"), termtext.Size(largest), termtext.Size(limits.Each)).
-			advise("to accept such files, raise the limit and ask for them again", "config set files.max_size SIZE").
+			advise("this warning ends 7 days after the last refusal; to accept such files, raise the limit and ask for them again", "config set files.max_size SIZE").
 			affectsReceive(Reason{Code: FilesRefused})
 	}
 	noSpace, _, err := tx.RefusedFiles(string(file.NoSpace), limits.Total-used.Bytes, since)
@@ -63,12 +63,17 @@ func (x *exam) checkDownloads(tx *store.Tx) error {
 		if err != nil {
 			return err
 		}
+		postID, err := tx.PostIDOf(f.Peer, f.MessageID)
+		if err != nil {
+			return err
+		}
+		id := cmp.Or(postID, f.MessageID)
 		if f.Source.Gone {
-			x.add(Warning, "download_failing", "file %.8s waits for its sender %s, because %s no longer has its content", f.MessageID, cmp.Or(name, f.Peer), termtext.Line(f.Source.Relay)).
+			x.add(Warning, "download_failing", "file %.8s waits for its sender %s, because %s no longer has its content", id, cmp.Or(name, f.Peer), termtext.Line(f.Source.Relay)).
 				about(f.Peer).advise("ask the sender to run ace pull, which sends the content again", "file list")
 			continue
 		}
-		x.add(Warning, "download_failing", "the download of file %.8s from %s keeps failing at %s", f.MessageID, cmp.Or(name, f.Peer), termtext.Line(f.Source.Relay)).
+		x.add(Warning, "download_failing", "the download of file %.8s from %s keeps failing at %s", id, cmp.Or(name, f.Peer), termtext.Line(f.Source.Relay)).
 			about(f.Peer).advise("check that you can reach that relay; otherwise the file arrives in parts after the sender has run ace again", "file list")
 	}
 	return nil

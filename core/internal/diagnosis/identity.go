@@ -10,9 +10,12 @@ import (
 const (
 	// keyWarningSeconds is how long before the signing key expires that it is reported.
 	keyWarningSeconds = 30 * 86400
-	// overdueLifetime is the remaining lifetime, in seconds, below which a descriptor's
-	// renewal is overdue. Upkeep renews it halfway to its expiry.
-	overdueLifetime = wire.MaxDescriptorLifetime/2 - 2*presence.UpkeepInterval
+	// dueLifetime is the remaining lifetime, in seconds, below which a descriptor awaits the next
+	// command. Upkeep renews it halfway to its expiry, and reports a failure itself.
+	dueLifetime = wire.MaxDescriptorLifetime/2 - 2*presence.UpkeepInterval
+	// urgentLifetime is the remaining lifetime below which that command is urgent. It is what an
+	// identity has left that runs every six days.
+	urgentLifetime = 86400
 )
 
 // Key returns the findings that need only the key event log.
@@ -57,7 +60,8 @@ func (r *Report) checkLogLength(log *kel.State) {
 			advise("ace identity recover frees the room used under the current root; otherwise create a new identity", "")
 	case !room.Routine():
 		r.add(Warning, code, "the history of your keys has room for only %s, too few for a routine rotation", left).
-			advise("rotate only in an emergency, and use long-lived signing keys", "identity delegate --not-after 366d")
+			advise("this lasts until ace identity recover frees the room used under the current root, or you create a new identity; "+
+				"until then, rotate only in an emergency, and use long-lived signing keys", "identity delegate --not-after 366d")
 	default:
 		r.add(OK, code, "the history of your keys has %s and room for %s", count(events, "event"), left)
 	}
@@ -85,12 +89,15 @@ func (x *exam) checkDescriptor(*store.Tx) error {
 		// A relay drops the descriptor when the log changes (07#registration).
 		x.add(Problem, code, "your entry at the relay was signed with an earlier key, so nobody can look you up").run("publish").hidesIdentity()
 	case !x.Presence.IsCurrent(d.Relay) && x.Move.KnownAt != "":
-		x.add(Warning, code, "nothing is published at %s, so peers cannot find this identity there", x.Relay).hidesIdentity()
+		x.add(Warning, code, "nothing is published at %s, so peers cannot find this identity there", x.Relay).
+			advise("remove --relay or ACE_RELAY", "").hidesIdentity()
 	case !x.Presence.IsCurrent(d.Relay):
 		x.add(Problem, "move", "your relay is %s, but your entry was last published at %s", x.Relay, d.Relay).run("maintain").hidesIdentity()
-	case d.ExpiresAt-x.now < overdueLifetime:
-		x.add(Warning, code, "peers cannot reach you once your entry at the relay expires %s, and its renewal is overdue", x.when(d.ExpiresAt)).run("maintain").
-			advise("keep ace listen running, or run that regularly", "")
+	case d.ExpiresAt-x.now < urgentLifetime:
+		x.add(Warning, code, "peers cannot reach you once your entry at the relay expires %s", x.when(d.ExpiresAt)).run("maintain").
+			advise("any command that sends or receives renews it too", "")
+	case d.ExpiresAt-x.now < dueLifetime:
+		x.add(Notice, code, "your entry at the relay expires %s, and the next command that sends or receives renews it", x.when(d.ExpiresAt)).run("maintain")
 	default:
 		x.add(OK, code, "your entry at the relay expires %s, and ace renews it by itself", x.when(d.ExpiresAt))
 	}
@@ -99,6 +106,7 @@ func (x *exam) checkDescriptor(*store.Tx) error {
 
 // checkMove reports what is unfinished after a change of relays.
 func (x *exam) checkMove(*store.Tx) error {
+	const untoldEnds = "a contact who is away is told on its return, for up to 30 days"
 	m, move := x.Move, "identity move "+x.Relay
 	if m.KnownAt != "" {
 		x.add(Warning, "move", "the relay %s is only temporary, and your contacts know you at %s", x.Relay, m.KnownAt).
@@ -106,9 +114,9 @@ func (x *exam) checkMove(*store.Tx) error {
 	}
 	switch {
 	case m.Untold > 0 && m.Overlap:
-		x.add(Warning, "move", "your relays have changed, and %s may not know yet", count(m.Untold, "contact")).run("maintain")
+		x.add(Warning, "move", "your relays have changed, and %s may not know yet", count(m.Untold, "contact")).run("maintain").advise(untoldEnds, "")
 	case m.Untold > 0:
-		x.add(Warning, "move", "your relay has changed, and %s may still send to the old one", count(m.Untold, "contact")).run("maintain")
+		x.add(Warning, "move", "your relay has changed, and %s may still send to the old one", count(m.Untold, "contact")).run("maintain").advise(untoldEnds, "")
 	}
 	for _, relay := range m.Undrained {
 		if x.isOldAddress(relay) {

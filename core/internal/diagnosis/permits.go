@@ -86,7 +86,7 @@ func (x *exam) reportPermit(tx *store.Tx, p delivery.KeptPermit, name string) er
 	switch {
 	case d.Reason == "" && stage == access.Queue:
 		f.advise("then fetch their answer", "pull")
-	case d.Reason != access.PermitDue: // the command is its advice
+	case d.Reason != access.PermitDue || f.Command == "": // otherwise the command is its advice
 		f.advise(d.Advice(p.Peer, x.Identity.ACEID()), "")
 	}
 	return nil

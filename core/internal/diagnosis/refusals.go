@@ -29,7 +29,7 @@ func (x *exam) checkRefusals(tx *store.Tx) error {
 		for _, f := range failures {
 			if refusal := refusalBy(f.Relay, failures); refusal != nil && !relayerr.ClockRefused(refusal) {
 				x.add(Warning, "messages_refused", "the relay %s refused your last message to %s", f.Relay, cmp.Or(name, peer)).
-					about(peer).advise("for the cause, run", "why "+peer)
+					about(peer).advise("this ends when the relay accepts the message, or when the message expires or you abandon it; for the cause, run", "why "+peer)
 			}
 		}
 	}

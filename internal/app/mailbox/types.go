@@ -132,7 +132,8 @@ type Filter struct {
 	Unread, Read   bool
 	Unhandled      bool
 	Damaged        bool
-	Since, Before  int64    // Since <= At < Before
+	Since, Before  int64    // Since <= ShownAt < Before, which dates a post by its writing
+	ArrivedSince   int64    // ArrivedSince <= At
 	Words          []string // each occurs in the body, in any letter case
 }
 

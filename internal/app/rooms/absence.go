@@ -3,9 +3,10 @@ package rooms
 import (
 	"context"
 	"slices"
+	"strings"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 )
@@ -21,23 +22,46 @@ func (e Entry) IsAbsence() bool {
 	return is
 }
 
-// AbsenceBeside returns the sentences about the last absence for a page that lacks its entry, such
-// as a list of posts or a page that was read offline. It returns "" if the absence has ended before
-// the page and is no longer news.
-func (r Service) AbsenceBeside(ctx context.Context, in room.Room, p Page) string {
-	var a store.Absence
-	err := r.s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
-		a, err = tx.LastAbsence(r.s.Now())
+// AbsenceBeside names the days from which posts may still come, for a view of a room that shows only
+// some entries. It omits the absences among those, and returns "" if no other is left.
+func (r Service) AbsenceBeside(ctx context.Context, in room.Room, shown []Entry) string {
+	if in.State != room.Joined || r.s.Relay() == "" {
+		return ""
+	}
+	now := r.s.Now()
+	list, _ := r.s.Rooms().Absences(ctx, in.ID, now-delivery.MaxLifetime) // the caller's own work reports a failing store
+	// The last absence has no entry until a relay has answered, or if the room arrived after it.
+	var last store.Absence
+	_ = r.s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
+		last, err = tx.LastAbsence(now)
 		return err
 	})
+	if !slices.ContainsFunc(list, func(a store.Absence) bool { return isSameReturn(a, last) }) {
+		list = append(list, last)
+	}
 	own, _ := in.Member(r.s.ACEID())
-	if err != nil || in.State != room.Joined || own.JoinedAt > a.Until || r.s.Relay() == "" { // the caller's own work reports a failing store
-		return ""
+	var away, restores []store.Absence
+	for _, a := range list {
+		isShown := slices.ContainsFunc(shown, func(e Entry) bool {
+			b, is := e.absence()
+			return is && isSameReturn(a, b)
+		})
+		switch {
+		case isShown, own.JoinedAt > a.Until, !view.MayStillCome(a, now):
+		case a.Restored:
+			restores = append(restores, a)
+		default:
+			away = append(away, a)
+		}
 	}
-	shown := slices.ContainsFunc(p.Entries, func(e Entry) bool { return e.IsAbsence() && e.At == a.Until })
-	covered := len(p.Entries) == 0 || p.Entries[0].At <= a.Until
-	if shown || !covered && r.s.Now()-a.Until > app.AbsenceNoticeSeconds {
-		return ""
+	var sentences []string
+	for _, kind := range [][]store.Absence{away, restores} {
+		if len(kind) > 0 {
+			sentences = append(sentences, view.AbsenceInRoom(now, kind...))
+		}
 	}
-	return view.AbsenceInRoom(a)
+	return strings.Join(sentences, " ")
 }
+
+// isSameReturn reports whether a and b end together. An entry may start earlier, because it covers several absences.
+func isSameReturn(a, b store.Absence) bool { return a.Until == b.Until && a.Restored == b.Restored }

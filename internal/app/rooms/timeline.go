@@ -64,6 +64,8 @@ type Entry struct {
 	MemberName  string
 	Ref, Detail string // see [room.Entry]
 	Details     Details
+
+	readAt int64 // when the entry was read, which decides whether posts may still come
 }
 
 // IsPost reports whether e is a post.
@@ -78,7 +80,7 @@ func (e Entry) Sentence() string {
 		return termtext.Line(strings.NewReplacer("MEMBER", e.MemberName, "ROOM", e.Room.Name).Replace(own))
 	}
 	if a, is := e.absence(); is {
-		return view.AbsenceInRoom(a)
+		return view.AbsenceInRoom(e.readAt, a)
 	}
 	switch e.Kind {
 	case room.EntryJoined:
@@ -214,7 +216,7 @@ func (r Service) entriesOf(ctx context.Context, list []room.Entry) (entries []En
 
 // entryOf completes a stored entry that is no post.
 func (r Service) entryOf(ctx context.Context, in room.Room, stored room.Entry) (e Entry, err error) {
-	e = Entry{Cursor: cursorAt(stored.Place), Kind: stored.Kind, At: stored.At, Room: mailbox.Room{ID: in.ID, Name: in.Name}, Ref: stored.Ref, Detail: stored.Detail}
+	e = Entry{Cursor: cursorAt(stored.Place), Kind: stored.Kind, At: stored.At, Room: mailbox.Room{ID: in.ID, Name: in.Name}, Ref: stored.Ref, Detail: stored.Detail, readAt: r.s.Now()}
 	e.Member, err = r.s.Mailbox().MemberNames(ctx, in.ID, stored.Member)
 	e.Member.Own, e.MemberName = stored.Member == r.s.ACEID(), r.NameOf(ctx, in, stored.Member)
 	if err == nil {

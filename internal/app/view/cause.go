@@ -33,7 +33,7 @@ func Cause(code string) string {
 	case delivery.ReasonWithdrawn:
 		return "the agent withdrew it"
 	case delivery.ReasonRevoked:
-		return "you ended the contact"
+		return "your contact with the recipient has ended" // the owner revoked it, or a shared membership ended
 	case delivery.ReasonRevokedByPeer:
 		return "the recipient ended the contact"
 	case delivery.ReasonArrivedLate:
@@ -79,4 +79,18 @@ func (p *Page) ContactRow(setting string) {
 	default:
 		p.Row("strangers", "need a link or an invitation")
 	}
+}
+
+// Topic shows the code of a check or of a maintenance step. A terminal gets everyday words for
+// the codes that are terms of the protocol.
+func (p *Page) Topic(code string) string {
+	switch code {
+	case "descriptor":
+		return p.Label(code, "relay_entry")
+	case "kel_budget", "kel_strangers":
+		return p.Label(code, "key_history")
+	case "next_root":
+		return p.Label(code, "recovery_key")
+	}
+	return code
 }

@@ -77,7 +77,7 @@ func (f PostFields) ByState(p *Page, show func(state, members string)) {
 		name := p.Peer(m.To, m.PeerName)
 		switch {
 		case m.Reason != nil && p.TTY:
-			name += " (" + copyCause(*m.Reason) + ")"
+			name += " (" + copyCause(m.State, *m.Reason) + ")"
 		case m.Reason != nil: // scripts get the code
 			name += " (" + termtext.Line(*m.Reason) + ")"
 		}
@@ -89,12 +89,17 @@ func (f PostFields) ByState(p *Page, show func(state, members string)) {
 }
 
 // copyCause is [Cause] for a list of members, which must stay short when several are absent.
-func copyCause(code string) string {
+func copyCause(state, code string) string {
 	switch code {
 	case string(fault.UnknownPeer):
 		return "away"
 	case delivery.ReasonNoPermit:
 		return "not connected yet"
+	case delivery.ReasonRevoked:
+		if state == core.StateExpired { // a revocation by the owner abandons the copy
+			return "you no longer share the room"
+		}
+		return "your contact has ended"
 	}
 	return Cause(code)
 }

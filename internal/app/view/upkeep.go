@@ -83,9 +83,5 @@ func (e UpkeepError) Line(p *Page) string {
 	if e.Peer != nil {
 		about = " for " + p.Peer(*e.Peer, nil)
 	}
-	step := e.Step
-	if p.TTY && step == "descriptor" {
-		step = "publishing your keys"
-	}
-	return fmt.Sprintf("failed: %s%s: %s (%s)", step, about, e.Error.Message, e.Error.Code)
+	return fmt.Sprintf("failed: %s%s: %s (%s)", p.Topic(e.Step), about, e.Error.Message, e.Error.Code)
 }

@@ -21,10 +21,11 @@ func (c *checkup) excusePastClock() {
 	f := c.found[i]
 	if c.log != nil && c.log.LastTS()-c.now > clockSlack {
 		f.Message = "The clock is correct now, but it was ahead when your keys were last changed."
-		f.advise("relays and peers may refuse your signatures for another %d s", c.log.LastTS()-c.now)
+		f.advise("wait: relays and peers may refuse your signatures until %s, and then this warning ends", view.UTC(c.log.LastTS()))
 		return
 	}
-	f.Severity, f.Advice = severityNotice, nil
+	f.Severity = severityNotice
+	f.advise("nothing; this notice ends by itself at %s", view.UTC(c.newestStored))
 	f.Message = "The clock was ahead earlier and is correct now. Messages from that period show a time in the future; delivery is not affected."
 }
 
@@ -85,6 +86,7 @@ func (c *checkup) examineClockSetBack(newest int64) {
 		events := c.log.Events()
 		newest = max(newest, events[len(events)-1].TS)
 	}
+	c.newestStored = newest
 	ahead := newest - c.now
 	if ahead <= clockSlack {
 		return
@@ -94,5 +96,6 @@ func (c *checkup) examineClockSetBack(newest int64) {
 		severity = severityProblem
 	}
 	c.add(severity, "clock_set_back", "The clock has been set back: stored times are up to %d s ahead of it.", ahead).
-		advise("set the clock; if it is correct now, run ace doctor while the relay is reachable to confirm that")
+		advise("set the clock, for example with timedatectl set-ntp true; if it is correct now, this ends by itself at %s, "+
+			"or when ace doctor can compare the clock with the relay's", view.UTC(newest))
 }

@@ -1,6 +1,7 @@
 package doctorcmd
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/ace-toolkit/ace/core/store"
@@ -13,8 +14,8 @@ func TestClockThatWasAheadIsOnlyANotice(t *testing.T) {
 	p.InStore("bob", func(tx *store.Tx) error {
 		return tx.AddMessage(store.Message{MessageID: "1", Peer: "p", Body: []byte("{}"), ReceivedAt: p.IO("").Now() + 20*86400})
 	})
-	const severity = `.. | objects | select(.code == "clock_set_back") | .severity`
-	if r := p.Try("--as", "bob", "doctor", "--jq", severity); r.Out != "notice\n" {
+	const severity = `.. | objects | select(.code == "clock_set_back") | .severity + ": " + .advice`
+	if r := p.Try("--as", "bob", "doctor", "--jq", severity); !strings.HasPrefix(r.Out, "notice: nothing; this notice ends by itself at ") {
 		t.Errorf("with the relay's confirmation: %+v", r)
 	}
 }

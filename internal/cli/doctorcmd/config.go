@@ -18,7 +18,7 @@ import (
 func (c *checkup) examineConfig(context.Context) {
 	before := len(c.found)
 	for _, err := range c.ConfFaults {
-		if f := c.failed(severityProblem, "config", err); f.Advice == nil {
+		if f := c.failed(severityProblem, "config", err); *f.Advice == correctIt {
 			f.advise("correct the file; ace help config lists the keys")
 		}
 	}

@@ -79,12 +79,9 @@ type appliedFix struct {
 	Fix  string `json:"fix"`
 }
 
-// plainCodes replaces the codes that are terms of the protocol, on a terminal.
-var plainCodes = map[string]string{"descriptor": "relay_entry", "kel_budget": "key_history", "kel_strangers": "key_history", "next_root": "recovery_key"}
-
 func (r doctorResult) Render(p *view.Page) {
 	for _, f := range r.Findings {
-		p.Row(f.Severity, p.Label(f.Code, cmp.Or(plainCodes[f.Code], f.Code)), f.Message)
+		p.Row(f.Severity, p.Topic(f.Code), f.Message)
 		if f.Fix != nil {
 			p.Row("", "", "fix: "+*f.Fix)
 		}
@@ -159,6 +156,8 @@ type checkup struct {
 	status    core.Status      // zero without a session
 	found     []*finding
 	fixed     []appliedFix
+
+	newestStored int64 // the latest time in the store or the key event log
 }
 
 func (c *checkup) close() {
@@ -222,14 +221,13 @@ func (c *checkup) add(severity, code, format string, args ...any) *finding {
 
 func (c *checkup) ok(code, format string, args ...any) { c.add(severityOK, code, format, args...) }
 
+// correctIt is the advice for an error without a hint, whose message names the mistake.
+const correctIt = "correct that, then run ace doctor again"
+
 // failed records an error, with its hint as the advice.
 func (c *checkup) failed(severity, code string, err error) *finding {
 	r := apperr.NewReport(command.CauseOf(context.Background(), err), c.Invocation.Options.Command)
-	f := c.add(severity, code, "%s (%s).", r.Message, r.Code)
-	if r.Hint != "" {
-		f.advise("%s", r.Hint)
-	}
-	return f
+	return c.add(severity, code, "%s (%s).", r.Message, r.Code).advise("%s", cmp.Or(r.Hint, correctIt))
 }
 
 // command sets the command line that fixes a finding.

@@ -31,6 +31,11 @@ func examine(s *clitest.Stage, args ...string) doctorResult {
 	if err := json.Unmarshal([]byte(r.Out), &answer); err != nil {
 		s.T.Fatalf("status %d: %s%s", r.Status, r.Out, r.Err)
 	}
+	for _, f := range answer.Findings {
+		if (f.Severity == severityWarning || f.Severity == severityProblem) && f.Fix == nil && f.Advice == nil {
+			s.T.Errorf("no next step: %+v", f)
+		}
+	}
 	bad := answer.Worst == severityWarning || answer.Worst == severityProblem
 	if bad != (r.Status == apperr.ExitLocal) || !bad && r.Status != apperr.ExitOK {
 		s.T.Errorf("status %d where the worst is a %s", r.Status, answer.Worst)
@@ -73,8 +78,6 @@ func checkScenario(s *clitest.Stage, i scenario) {
 	switch {
 	case f == nil:
 		s.T.Fatalf("not found: %+v", found.Findings)
-	case f.Fix == nil && f.Advice == nil && i.severity != severityNotice:
-		s.T.Errorf("neither a fix nor advice: %+v", f)
 	case f.Fix == nil && i.repair == nil:
 		s.T.Fatalf("no fix command: %+v", f)
 	case i.repair != nil:

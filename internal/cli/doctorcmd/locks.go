@@ -30,9 +30,10 @@ func (c *checkup) examineLocks(context.Context) {
 func (c *checkup) examineReceiver(s *receiver.State) {
 	switch {
 	case s.Fault() != "":
-		c.add(severityProblem, "receiver", "%s.", s.Fault())
+		c.add(severityProblem, "receiver", "%s.", s.Fault()).advise("this ends when that process continues or exits")
 	case s.Problem() != "":
-		c.add(severityWarning, "receiver_offline", "%s.", s.Problem())
+		c.add(severityWarning, "receiver_offline", "%s.", s.Problem()).
+			advise("check the network and the relay; the process reconnects by itself, and then this warning ends")
 	}
 }
 

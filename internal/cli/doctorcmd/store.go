@@ -86,7 +86,7 @@ func (c *checkup) reportLoss(at int64) {
 		severity = severityNotice
 	}
 	c.add(severity, "store_lost", "The store was found missing at %s. Messages and contacts from before then are not in the new one.", view.UTC(at)).
-		advise("if you did not remove it on purpose, restore a backup: %s", c.replaceStoreAdvice())
+		advise("this is a warning for one day, and a notice for 30; if you did not remove it on purpose, restore a backup: %s", c.replaceStoreAdvice())
 }
 
 // replaceStoreAdvice names the command that replaces a working store, and its cost.
@@ -131,7 +131,7 @@ func (c *checkup) examineRows(s store.Condition) {
 	}
 	if s.Ending > 0 {
 		c.add(severityWarning, "outbox_ending", "%s without a receipt will expire within a day.", messageCount(s.Ending)).
-			advise("ask the recipients to fetch their messages; ace outbox list shows who they are")
+			advise("ask the recipients to fetch their messages; ace outbox list shows who they are; this warning ends with their receipts or the expiry")
 	}
 	if s.Overdue+s.Postponed+s.Ending == 0 {
 		c.ok("outbox", "The outbox has %s, and none is overdue.", view.Count(s.Pending, "pending message"))
@@ -155,7 +155,7 @@ func (c *checkup) examineDamage(ctx context.Context) {
 		c.failed(severityProblem, "damaged_rows", err)
 	case damaged > 0:
 		c.add(severityWarning, "damaged_rows", "%s in the store cannot be decrypted; ace inbox list, ace outbox list and ace contact requests show which.", view.Count(damaged, "row")).
-			advise("check the disk and memory for faults; to go back to a backup: %s", c.replaceStoreAdvice())
+			advise("check the disk and memory for faults; this warning lasts until you delete those rows, such as the messages that ace search is:damaged in:all finds; to go back to a backup instead: %s", c.replaceStoreAdvice())
 	default:
 		c.ok("damaged_rows", "All encrypted rows in the store can be decrypted.")
 	}

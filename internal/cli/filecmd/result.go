@@ -51,10 +51,10 @@ func newFileResult(f core.File) fileResult {
 }
 
 // progress returns the state, with the share that has arrived or the reason of a failure.
-func (r fileResult) progress() string {
+func (r fileResult) progress(p *view.Page) string {
 	switch {
 	case r.Code != nil:
-		return r.State + ": " + termtext.Line(*r.Code)
+		return r.State + ": " + p.Label(termtext.Line(*r.Code), view.Cause(*r.Code))
 	case r.State == core.StateReceived && !r.Stored:
 		return r.State + ", content missing"
 	case r.Size > 0 && r.WaitsFor != nil:
@@ -65,6 +65,9 @@ func (r fileResult) progress() string {
 
 func (r fileResult) Render(p *view.Page) {
 	p.Row("file", r.MessageID)
+	if r.PostID != "" && p.TTY {
+		p.Row("post", r.PostID)
+	}
 	peer := r.In(p.PeerFull(r.Peer, r.PeerName))
 	if _, whole := room.ParseAddress(r.Peer); whole {
 		peer = termtext.Line(r.Room)
@@ -72,7 +75,7 @@ func (r fileResult) Render(p *view.Page) {
 	p.Row(map[string]string{"in": "from", "out": "to"}[r.Direction], peer)
 	p.Row("name", quoted(p, r.Untrusted.Name))
 	p.Row("size", fmt.Sprintf("%s (%s)", view.Size(r.Size), view.Count(r.Size, "byte")))
-	p.Row("state", r.progress())
+	p.Row("state", r.progress(p))
 	p.Row("started", p.Time(r.StartedAt))
 	p.Row("sha256", view.OrDash(r.SHA256))
 	p.Row("media type", quoted(p, r.Untrusted.MediaType))
@@ -135,7 +138,7 @@ func (list fileList) Render(p *view.Page) {
 			peer = termtext.Line(r.Room)
 		}
 		if p.TTY {
-			p.Row(id, r.Direction, peer, r.progress(), view.Size(r.Size), name)
+			p.Row(id, r.Direction, peer, r.progress(p), view.Size(r.Size), name)
 			continue
 		}
 		p.Row(id, r.Direction, peer, r.State, p.Number(r.Size), p.Number(r.Done), termtext.Line(view.OrDash(r.Code)), name)

@@ -62,6 +62,8 @@ type importedResult struct {
 	RelayCheck string  `json:"relay_check"`
 	NextRoot   *string `json:"next_root"` // null if the export has none
 	Published  bool    `json:"published"`
+
+	publish string // the command line that publishes the identity
 }
 
 func (r importedResult) Render(p *view.Page) {
@@ -75,9 +77,9 @@ func (r importedResult) Render(p *view.Page) {
 	case r.Published:
 		sentence(p, "published at %s", view.OrDash(r.Relay))
 	case r.Relay == nil:
-		sentence(p, "no relay yet; to set one: ace --as %s publish --relay URL", r.Name)
+		sentence(p, "no relay yet; to set one: %s --relay URL", r.publish)
 	default:
-		sentence(p, "next: publish it, which is required before any key change: ace --as %s publish", r.Name)
+		sentence(p, "next: publish it, which is required before any key change: %s", r.publish)
 	}
 	sentence(p, "contacts are not part of an export, so connect to your peers again")
 	sentence(p, "rooms are not part of it either, so ask each owner for a new link; for a room that you own, a member runs ace room create NAME --members-of OLD")
@@ -117,7 +119,7 @@ func runIdentityImport(ctx context.Context, a *command.Invocation, path string, 
 	if typed {
 		offerToStayUnlocked(ctx, a, id, n.Passphrase)
 	}
-	result := importedResult{RelayCheck: i.RelayCheck, NextRoot: view.OrNull(n.NextRootPath)}
+	result := importedResult{RelayCheck: i.RelayCheck, NextRoot: view.OrNull(n.NextRootPath), publish: commandFor(a, id.Name, "publish")}
 	var failed error
 	if i.Checked() {
 		failed = publishImport(ctx, a, i, id, n.Passphrase)

@@ -169,7 +169,7 @@ func publishShown(ctx context.Context, a *command.Invocation, opened *app.Sessio
 	defer s.Close()
 	result, err := a.PublishWith(ctx, s, core.PublishOptions{Unasked: true})
 	if err != nil {
-		return apperr.WithHint(err, "the change is saved; publish it later: ace --as %s publish", s.Identity().Name)
+		return apperr.WithHint(err, "the change is saved; publish it later: %s", s.Command("publish"))
 	}
 	return printShown(ctx, a, s, &result)
 }

@@ -168,8 +168,8 @@ func (r outgoingDetail) Render(p *view.Page) {
 			p.Row("receipt", "verified, rejected with "+termtext.Line(view.OrDash(r.RemoteCode)))
 		}
 	}
-	if r.Reason != nil {
-		p.Row("reason", *r.Reason)
+	if r.Reason != nil && (!p.TTY || len(r.Members) == 0) { // the members have their own reasons
+		p.Row("reason", p.Label(*r.Reason, view.Cause(*r.Reason)))
 	}
 	if r.Advice != "" {
 		p.Row("next", r.Advice)
@@ -205,7 +205,7 @@ func (r outgoingDetail) Render(p *view.Page) {
 		p.Row("settled", p.Time(*r.SettledAt))
 	}
 	if r.LastError != nil {
-		p.Row("last error", termtext.Line(*r.LastError))
+		p.Row("last error", p.Label(termtext.Line(*r.LastError), view.Cause(*r.LastError)))
 	}
 	if r.Answers != nil {
 		p.Row("answers", r.Answers.MessageID)

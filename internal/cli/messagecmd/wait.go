@@ -114,7 +114,7 @@ func runWaitRegistered(ctx context.Context, a *command.Invocation) error {
 	ctx, cancel := a.Deadline(ctx)
 	defer cancel()
 	if err := app.KeepAsking(ctx, s.Endpoint().Registered); err != nil {
-		return whenDeadline(err, "register the identity: ace --as %s publish", s.Identity().Name)
+		return whenDeadline(err, "register the identity: %s", s.Command("publish"))
 	}
 	return a.Print(waitRegisteredResult{s.ACEID(), s.Relay()})
 }

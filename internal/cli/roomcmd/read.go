@@ -97,7 +97,9 @@ func readRoom(ctx context.Context, a *command.Invocation, s *app.Session, typed 
 	if err := a.Print(resultOf(ctx, s, page, q)); err != nil {
 		return err
 	}
-	if absence := service.AbsenceBeside(ctx, in, page); absence != "" {
+	if absence := service.AbsenceBeside(ctx, in, page.Entries); absence != "" && atTerminal(a) {
+		a.Say("%s", absence)
+	} else if absence != "" {
 		a.Warn("%s", absence)
 	}
 	err = changes.Show(ctx, func(fetched []rooms.Entry) error {

@@ -58,10 +58,10 @@ func typing(t *testing.T, s *clitest.Stage, args ...string) string {
 
 func TestUnlockServesCommandsUntilLock(t *testing.T) {
 	s, _ := locked(t)
-	s.Says(exitLocked, "ace --as ann unlock", "contact", "list")
+	s.Says(exitLocked, "ace unlock", "contact", "list")
 	s.Says(exitLocked, "passphrase is wrong", "unlock", "--passphrase-command", "echo wrong")
 	s.Says(apperr.ExitUsage, "at least 1s", "unlock", "--for", "0s")
-	if log := typing(t, s, "contact", "list"); !strings.Contains(log, "ace --as ann unlock") {
+	if log := typing(t, s, "contact", "list"); !strings.Contains(log, "ace unlock") {
 		t.Errorf("the prompt does not offer ace unlock: %s", log)
 	}
 	s.Says(exitLocked, "needs its passphrase", "contact", "list")
@@ -160,11 +160,11 @@ func TestStatusOffersUnlockWhileLocked(t *testing.T) {
 	o := s.IO("")
 	o.Out, o.InTTY, o.ErrTTY = &out, true, true
 	o.Password = func(context.Context) ([]byte, error) { return []byte(phrase), nil }
-	if status := clitest.Run(t.Context(), []string{"status"}, o); status != apperr.ExitOK || !strings.Contains(out.String(), "ace --as ann unlock") {
+	if status := clitest.Run(t.Context(), []string{"status"}, o); status != apperr.ExitOK || !strings.Contains(out.String(), "ace unlock") {
 		t.Errorf("status %d: %s", status, &out)
 	}
 	typing(t, s, "unlock")
-	s.Says(apperr.ExitOK, "ace --as ann lock", "status")
+	s.Says(apperr.ExitOK, "ace lock", "status")
 }
 
 func TestPromptIfTheSharedSourceIsForAnotherIdentity(t *testing.T) {

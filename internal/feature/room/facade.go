@@ -98,9 +98,6 @@ func Lead(out core.Outgoing) core.Outgoing { return post.Lead(out) }
 // TextOf is [post.TextOf].
 func TextOf(messageType string, body wire.Value) string { return post.TextOf(messageType, body) }
 
-// WithToken is [post.WithToken].
-func WithToken(ctx context.Context, name string) context.Context { return post.WithToken(ctx, name) }
-
 // MentionsOfAuthor is [mention.FindAsAuthor].
 func (r Room) MentionsOfAuthor(text string) mention.Mentions {
 	return mention.FindAsAuthor(r.view(), text)
@@ -151,6 +148,11 @@ func (r Rooms) SharedPost(ctx context.Context, postID string) (SharedPost, bool,
 // Entries is [post.Posts.Entries].
 func (r Rooms) Entries(ctx context.Context, s Span) ([]Entry, error) {
 	return r.posts().Entries(ctx, s)
+}
+
+// Absences is [post.Posts.Absences].
+func (r Rooms) Absences(ctx context.Context, roomID string, since int64) ([]store.Absence, error) {
+	return r.posts().Absences(ctx, roomID, since)
 }
 
 // LastSeq is [post.Posts.LastSeq].

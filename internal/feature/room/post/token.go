@@ -1,19 +1,10 @@
 package post
 
-import "context"
+import "github.com/ace-toolkit/ace/internal/feature/agents"
 
-type tokenKey struct{}
-
-// WithToken returns a context whose calls write and withdraw posts as the API token with a name.
-// That name distinguishes the callers that have no agent name.
-func WithToken(ctx context.Context, name string) context.Context {
-	return context.WithValue(ctx, tokenKey{}, name)
-}
-
-func (tx Tx) token() string {
-	name, _ := tx.Context().Value(tokenKey{}).(string)
-	return name
-}
+// token returns the name of the API token that makes the call, or "". That name distinguishes
+// the callers that have no agent name.
+func (tx Tx) token() string { return agents.TokenOf(tx.Context()) }
 
 // recordToken stores which token has written a new post.
 func (tx Tx) recordToken(p Post) error {
