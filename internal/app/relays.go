@@ -65,9 +65,9 @@ func (s *Session) PlanRemoveRelay(ctx context.Context, relay string) (Move, erro
 	case err != nil:
 		return Move{}, err
 	case !slices.Contains(relays, url):
-		return Move{}, apperr.Hintf(apperr.Usagef("%s is not a relay of %s", url, id.Name), "see %s", s.Command("identity relay list"))
+		return Move{}, apperr.Hintf(apperr.Usagef("%s is not a relay of %s", url, view.Identity(id.Name)), "see %s", s.Command("identity relay list"))
 	case len(relays) == 1:
-		return Move{}, apperr.Hintf(apperr.Usagef("%s is the only relay of %s", url, id.Name),
+		return Move{}, apperr.Hintf(apperr.Usagef("%s is the only relay of %s", url, view.Identity(id.Name)),
 			"replace it with %s, or leave it with %s", s.Command("identity move URL"), s.Command("unpublish"))
 	case url == relays[0]:
 		return Move{}, apperr.Hintf(apperr.Usagef("%s is the home relay, which holds your card and handle", url),

@@ -106,17 +106,20 @@ func (x *exam) checkDescriptor(*store.Tx) error {
 
 // checkMove reports what is unfinished after a change of relays.
 func (x *exam) checkMove(*store.Tx) error {
-	const untoldEnds = "a contact who is away is told on its return, for up to 30 days"
 	m, move := x.Move, "identity move "+x.Relay
 	if m.KnownAt != "" {
 		x.add(Warning, "move", "the relay %s is only temporary, and your contacts know you at %s", x.Relay, m.KnownAt).
 			advise("remove --relay or ACE_RELAY, or move", move)
 	}
-	switch {
-	case m.Untold > 0 && m.Overlap:
-		x.add(Warning, "move", "your relays have changed, and %s may not know yet", count(m.Untold, "contact")).run("maintain").advise(untoldEnds, "")
-	case m.Untold > 0:
-		x.add(Warning, "move", "your relay has changed, and %s may still send to the old one", count(m.Untold, "contact")).run("maintain").advise(untoldEnds, "")
+	switch untried := m.Untold - m.Away; {
+	case untried > 0 && m.Overlap:
+		x.add(Warning, "move", "your relays have changed, and %s may not know yet", count(untried, "contact")).run("maintain")
+	case untried > 0:
+		x.add(Warning, "move", "your relay has changed, and %s may still send to the old one", count(untried, "contact")).run("maintain")
+	}
+	if m.Away > 0 {
+		x.add(Notice, "move", "%s could not be told of the change of relays, and may be away", count(m.Away, "contact")).
+			advise("nothing; ace keeps trying for 30 days after the change", "")
 	}
 	for _, relay := range m.Undrained {
 		if x.isOldAddress(relay) {

@@ -200,6 +200,7 @@ type MoveStatus struct {
 	Undrained  []string // former relays that may hold packets, but whose last fetch failed
 	Announcing bool     // contacts are being told of the move
 	Untold     int      // contacts that have not been told
+	Away       int      // those of them who were found away since the move
 	Overlap    bool     // the move kept a relay that contacts know
 }
 
@@ -227,6 +228,8 @@ func (s *Service) MoveStatus(tx *store.Tx, now int64) (status MoveStatus, err er
 	if status.Announcing, err = isAnnouncing(tx, now); err != nil {
 		return status, err
 	}
-	status.Untold, err = untoldContacts(tx, now)
+	if status.Untold, err = untoldContacts(tx, now); err == nil && status.Untold > 0 {
+		status.Away, err = tx.CountDescriptorsDueAway(now, m.At)
+	}
 	return status, err
 }

@@ -18,6 +18,8 @@ type MaintainResult struct {
 	PermitsSent         int     `json:"permits_sent"`
 	Retried             int     `json:"retried"` // queued messages that a relay accepted
 	Pruned              int64   `json:"pruned"`
+	// ContactsAway counts the contacts that were due a renewal or news of a move, and are away.
+	ContactsAway int `json:"contacts_away,omitempty"`
 	// Withdrawn reports that the identity is unpublished, so upkeep skipped the relay.
 	Withdrawn bool          `json:"withdrawn"`
 	Errors    []UpkeepError `json:"errors"`
@@ -64,7 +66,9 @@ func (r MaintainResult) Render(p *Page) {
 	for _, line := range news {
 		p.Line("%s", line)
 	}
-	if news == nil && len(r.Errors) == 0 {
+	if r.ContactsAway > 0 { // not in News, which a listener would repeat every hour
+		p.Line("%s cannot be reached now; ace tries again later", Count(r.ContactsAway, "contact"))
+	} else if news == nil && len(r.Errors) == 0 {
 		p.Line("nothing was due")
 	}
 	last := ""

@@ -31,7 +31,7 @@ func (a *Invocation) NewMaintainResult(u core.UpkeepReport) view.MaintainResult 
 	r := view.MaintainResult{
 		Published: u.Published.Descriptor || u.Published.Card, Registered: view.OrNull(u.Published.Registered),
 		Descriptor: u.Published.Descriptor, Card: u.Published.Card, DescriptorExpiresAt: view.TimeOrNull(u.Published.DescriptorExpires), KeyExpiresAt: view.TimeOrNull(u.KeyEnds),
-		BlocksSynced: u.Blocks, PermitsSent: u.Permits, Retried: u.Relayed, Pruned: u.Pruned, Withdrawn: u.Withdrawn, Errors: []view.UpkeepError{},
+		BlocksSynced: u.Blocks, PermitsSent: u.Permits, Retried: u.Relayed, Pruned: u.Pruned, ContactsAway: len(u.Away), Withdrawn: u.Withdrawn, Errors: []view.UpkeepError{},
 	}
 	for _, f := range u.Failures {
 		r.Errors = append(r.Errors, view.UpkeepError{Step: f.Step, Peer: view.OrNull(f.Peer), Error: apperr.NewReport(f.Err, a.Options.Command)})

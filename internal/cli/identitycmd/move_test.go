@@ -193,3 +193,15 @@ func TestRelayWithAPathHasNoHandles(t *testing.T) {
 	p.Says(apperr.ExitOK, next, "--as", "alice", "send", p.Bob, "hello", "--jq", ".relay")
 	p.Says(apperr.ExitOK, "1 message", "--as", "bob", "pull")
 }
+
+func TestAContactWhoIsAwayAfterAMoveIsOnlyANotice(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	p, _, next, _ := twoRelays(t)
+	p.Must("--as", "alice", "unpublish", "--yes")
+	p.Try("--as", "bob", "identity", "move", next, "--yes")
+	p.Says(apperr.ExitOK, "1 contact cannot be reached now", "--as", "bob", "maintain")
+	if r := p.Try("--as", "bob", "doctor", "--offline", "--jq", `.findings[] | select(.code == "move").severity`); r.Out != "notice\n" {
+		t.Errorf("the findings about the move: %+v", r)
+	}
+}
