@@ -208,8 +208,8 @@ func (s *Store) committing(f func(*Tx) error) func(*Tx) error {
 		if err := tx.commit(); err != nil {
 			return err
 		}
-		failpoint.Here(failpoint.Saved)
 		if tx.conn.TotalChanges() != before {
+			failpoint.Here(failpoint.Saved)
 			s.announceCommit()
 		}
 		s.keys.forget(tx.deletedKeys)

@@ -55,7 +55,7 @@ const (
 // The places of an endpoint. It makes no durable change between two of them.
 const (
 	Save      = "save"      // before a transaction of the store commits
-	Saved     = "saved"     // after it has
+	Saved     = "saved"     // after it has, if it changed a row
 	Request   = "request"   // before a request to a relay
 	Requested = "requested" // after the relay has begun to answer
 )

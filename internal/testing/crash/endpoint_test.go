@@ -99,6 +99,15 @@ var everywhere = flag.Bool("everywhere", false, "kill a command at every place t
 // kills it the first time it gets there, a full round every time.
 func lastPass() int { return testsize.Pick(1, math.MaxInt) }
 
+// passStride is the distance between the passes at which the long scenarios kill a command.
+// A full round uses every second pass. The nightly round and -everywhere use all of them.
+func passStride() int {
+	if *everywhere {
+		return 1
+	}
+	return testsize.Rounds(1, 2, 1)
+}
+
 // walk kills each step of a scenario once at every pass of the given
 // failpoints, and then reruns the killed command. It calls scenario for a fresh
 // case each time and returns the number of kills.

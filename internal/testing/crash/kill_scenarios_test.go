@@ -15,15 +15,15 @@ import (
 // die runs a command and reports whether it was killed.
 type die func(h *home, args ...string) (killed bool)
 
-// killAtEachFailpoint runs scenario repeatedly. It kills each command that scenario passes to d once
-// at each of the ioFailpoints failpoints, and returns the number of kills.
+// killAtEachFailpoint runs scenario repeatedly. It kills each command that scenario passes to d
+// at the ioFailpoints, with the passStride, and returns the number of kills.
 func killAtEachFailpoint(t *testing.T, scenario func(n int, d die)) (kills int) {
 	t.Helper()
 	n := 0
 	for at := 0; ; at++ {
 		// A quick round alternates between the failpoints from command to command.
 		for _, name := range testsize.Pick([]string{ioFailpoints[at%len(ioFailpoints)]}, ioFailpoints) {
-			for pass := 1; pass <= lastPass(); pass++ {
+			for pass := 1 + at%passStride(); pass <= lastPass(); pass += passStride() {
 				n++
 				calls, killed, what := 0, false, ""
 				scenario(n, func(h *home, args ...string) bool {
@@ -150,7 +150,7 @@ func TestListenKilled(t *testing.T) {
 	if streams < 3 { // after the commit, the receipt and the acknowledgement
 		t.Errorf("%d kills came while there was a stream", streams)
 	}
-	enough(t, kills, 6)
+	enough(t, kills, 4) // those three, and the request for the stream
 }
 
 // waitUp waits until the listener is ready or has exited.
@@ -244,7 +244,7 @@ func TestRecoveryKilled(t *testing.T) {
 		bob.expectOnce(first, second)
 		alice.expectSettled()
 	})
-	enough(t, kills, 12)
+	enough(t, kills, 12/passStride())
 }
 
 // TestNewKeyKilled kills the commands that follow a new signing key: the upkeep
@@ -281,7 +281,7 @@ func TestNewKeyKilled(t *testing.T) {
 		bob.expectOnce(there)
 		alice.expectOnce(back)
 	})
-	enough(t, kills, 14)
+	enough(t, kills, 14/passStride())
 }
 
 // loseState deletes the store, and leaves keys and settings.

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// TestPairingKilled kills each command of a pairing between two empty homes at each of its
-// writes and requests. A killed pair or join is repeated. A killed pull is not, because the
-// later ones must finish the pairing and close the card.
+// TestPairingKilled kills each command of a pairing between two empty homes at its writes and
+// requests, with the passStride. A killed pair or join is repeated. A killed pull is not, because
+// the later ones must finish the pairing and close the card.
 func TestPairingKilled(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))
@@ -16,7 +16,7 @@ func TestPairingKilled(t *testing.T) {
 	kills := 0
 	for at := range steps {
 		for _, place := range ioFailpoints {
-			for pass := 1; pass <= lastPass(); pass++ {
+			for pass := 1 + at%passStride(); pass <= lastPass(); pass += passStride() {
 				if !pairKilledAt(t, p, at, fmt.Sprintf("ACE_FAILPOINT=%s:%d", place, pass)) {
 					break
 				}

@@ -20,7 +20,7 @@ import (
 // transfer by parts.
 func TestFileTransferKilled(t *testing.T) {
 	t.Parallel()
-	size := testsize.Pick[int64](24<<20, 200_000_000)
+	size := testsize.Rounds[int64](24<<20, 64<<20, 200_000_000)
 	p := newPlace(t, program(t))
 	if err := os.WriteFile(p.config(), []byte("uploads.mode = 'off'\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ func (h *home) start(args ...string) *exec.Cmd {
 // awaitBytes waits until that much of the only file has arrived.
 func (h *home) awaitBytes(least int64) {
 	h.t.Helper()
-	for start := time.Now(); ; time.Sleep(25 * time.Millisecond) {
+	for start := time.Now(); ; time.Sleep(100 * time.Millisecond) {
 		done, _ := strconv.ParseInt(h.must("file", "list", "--jq", ".[0].done // 0"), 10, 64)
 		if done >= least {
 			h.t.Logf("%d bytes after %s", done, time.Since(start).Round(time.Millisecond))

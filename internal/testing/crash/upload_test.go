@@ -122,7 +122,7 @@ func TestRelayKilledDuringFileUpload(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, program(t))
 	relay := p.serveUntilKilled(t)
-	c := newUploadCase(t, p, testsize.Pick[int64](24<<20, 200_000_000))
+	c := newUploadCase(t, p, testsize.Rounds[int64](24<<20, 64<<20, 200_000_000))
 	sender := c.alice.start(append(c.send(0), "--wait", "--timeout", "3m")...)
 	for start := time.Now(); len(p.relayFiles()) == 0; time.Sleep(time.Millisecond) {
 		if time.Since(start) > 6*waitLimit {
