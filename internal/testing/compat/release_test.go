@@ -5,6 +5,7 @@ package compat_test
 
 import (
 	"archive/tar"
+	"bytes"
 	"compress/bzip2"
 	"errors"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -46,6 +48,24 @@ func (r release) read(t *testing.T, name string) string {
 	return readFile(t, filepath.Join(string(r), name))
 }
 
+// states maps each release to a function that decompresses its files once.
+var states sync.Map
+
+// state returns the tar archive of the files that the release wrote.
+func (r release) state(t *testing.T) []byte {
+	t.Helper()
+	load, _ := states.LoadOrStore(r, sync.OnceValues(func() ([]byte, error) {
+		compressed, err := os.ReadFile(filepath.Join(string(r), "state.tar.bz2"))
+		if err != nil {
+			return nil, err
+		}
+		return io.ReadAll(bzip2.NewReader(bytes.NewReader(compressed)))
+	}))
+	state, err := load.(func() ([]byte, error))()
+	check(t, err)
+	return state
+}
+
 // unpack copies the files that the release wrote into a sandbox whose clock
 // shows the time of the recording.
 func (r release) unpack(t *testing.T) *sandbox {
@@ -53,7 +73,7 @@ func (r release) unpack(t *testing.T) *sandbox {
 	var err error
 	s.now, err = strconv.ParseInt(strings.TrimSpace(r.read(t, "time")), 10, 64)
 	check(t, err)
-	archive := tar.NewReader(bzip2.NewReader(strings.NewReader(r.read(t, "state.tar.bz2"))))
+	archive := tar.NewReader(bytes.NewReader(r.state(t)))
 	for {
 		header, err := archive.Next()
 		if errors.Is(err, io.EOF) {
