@@ -139,14 +139,12 @@ func waitForAcks(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: emptied ACE_ID")
 	}
 	// One whose receipt was slow is fetched again after half a minute.
-	for until := time.Now().Add(3 * clitest.Timeout); ; time.Sleep(50 * time.Millisecond) {
+	emptied := clitest.Poll(3*clitest.Timeout, func() bool {
 		ts.Check(ts.Exec("ace", "relay", "id", "show", args[0], "--data", "store", "--jq", ".entries"))
-		if ts.ReadFile("stdout") == "0\n" {
-			return
-		}
-		if time.Now().After(until) {
-			ts.Fatalf("packets still wait for %s", args[0])
-		}
+		return ts.ReadFile("stdout") == "0\n"
+	})
+	if !emptied {
+		ts.Fatalf("packets still wait for %s", args[0])
 	}
 }
 

@@ -114,10 +114,8 @@ func (l *listening) Prints(pattern string) {
 
 func (l *listening) EventuallyLogs(what string, ok func() bool) {
 	l.T.Helper()
-	for until := time.Now().Add(Timeout); !ok(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(until) {
-			l.T.Fatalf("not so: %s\n%s\n%s", what, l.Out, l.Log)
-		}
+	if !Poll(Timeout, ok) {
+		l.T.Fatalf("not so: %s\n%s\n%s", what, l.Out, l.Log)
 	}
 }
 

@@ -124,10 +124,8 @@ const awaitTimeout = 2 * time.Minute
 
 func (d *device) await(what string, reached func() bool) {
 	d.T.Helper()
-	for until := time.Now().Add(awaitTimeout); !reached(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(until) {
-			d.T.Fatalf("timed out waiting for %s\n%s\n%s\n%+v", what, d.node.out, d.node.log, d.Try("mesh", "status", "--json"))
-		}
+	if !clitest.Poll(awaitTimeout, reached) {
+		d.T.Fatalf("timed out waiting for %s\n%s\n%s\n%+v", what, d.node.out, d.node.log, d.Try("mesh", "status", "--json"))
 	}
 }
 
