@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // pass lets days go by, on every fourth of which the users run.
@@ -131,6 +132,7 @@ func TestAMemberRejoinsBeforeItHasLearntOfItsRemoval(t *testing.T) {
 }
 
 func TestANoticeWhoseReceiptWasLostEnds(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
@@ -182,6 +184,7 @@ func TestALeaveDoesNotOvertakeAPostThatAwaitsItsRetry(t *testing.T) {
 }
 
 func TestAFormerOwnersLastChangesOutlastTheDeletionOfItsRoom(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "eve")

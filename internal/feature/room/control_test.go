@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // These tests let a member, a removed member or a former owner send what an honest program does not.
@@ -129,6 +130,7 @@ func TestAFormerOwnerCannotUseUpTheTerms(t *testing.T) {
 }
 
 func TestManyRemovalsDoNotHideARoster(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat")
@@ -198,6 +200,7 @@ func TestALeaverCannotVoidItsLeave(t *testing.T) {
 }
 
 func TestBothSidesOfASplitRoomWarn(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat", "dee", "eve")
@@ -312,6 +315,7 @@ func TestALeaverCannotRedateItsLeave(t *testing.T) {
 }
 
 func TestAFormerOwnerCannotMakeAJoinerDeclineItsMembership(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 3)
 	team := w.team("ann", "bob", "cat")

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAnAuthorIsWarnedWhileAMemberDoesNotListIt(t *testing.T) {
@@ -19,6 +20,7 @@ func TestAnAuthorIsWarnedWhileAMemberDoesNotListIt(t *testing.T) {
 }
 
 func TestTheWarningEndsWhenARejecterHasCaughtUp(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 2)
 	team := w.team("ann", "bob", "cat")

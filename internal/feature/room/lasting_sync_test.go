@@ -1,8 +1,13 @@
 package room_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
+)
 
 func TestARestoredMemberGetsTheWithdrawalsAgain(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat")
@@ -28,6 +33,7 @@ func TestARestoredMemberGetsTheWithdrawalsAgain(t *testing.T) {
 }
 
 func TestTheOwnerRemindsARestoredAuthorOfItsWithdrawal(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat")
@@ -49,6 +55,7 @@ func TestTheOwnerRemindsARestoredAuthorOfItsWithdrawal(t *testing.T) {
 }
 
 func TestARestoredOwnerDoesNotShareWhatItHasWithdrawn(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat")

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestOneLinkMakesATeam(t *testing.T) {
@@ -76,6 +77,7 @@ func TestAnAuthorCatchesUpWithALateMember(t *testing.T) {
 }
 
 func TestRemovalEndsOnlyTheRoomsAdmissions(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat", "dee")

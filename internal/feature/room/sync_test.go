@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (u *user) handOver(to *user) {
@@ -57,6 +58,7 @@ func (u *user) changeKey() {
 }
 
 func TestAMemberOnHolidayLearnsOfTheNewOwner(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat", "eve")
@@ -104,6 +106,7 @@ func TestMembersPassOnALeave(t *testing.T) {
 }
 
 func TestMembersAgreeWithoutTheOwner(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat", "dee", "eve")
@@ -158,6 +161,7 @@ func TestARestoredMemberDoubtsItsListUntilItIsConfirmed(t *testing.T) {
 }
 
 func TestARestoredFormerOwnerOwnsNothing(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat")
@@ -280,6 +284,7 @@ func TestAFormerOwnersStatementsChangeNothing(t *testing.T) {
 }
 
 func TestAFormerMembersMessagesAreRejectedWithAReceipt(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
@@ -346,6 +351,7 @@ func TestAJoinWaitsForAnOwnerWhoIsAway(t *testing.T) {
 }
 
 func TestARestoredInvitationDoesNotReadmitARemovedMember(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
@@ -406,6 +412,7 @@ func TestALegacyRosterCannotKeepAMemberFromATransfer(t *testing.T) {
 }
 
 func TestATransferToARemovedMemberLeavesAnOwner(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat")
@@ -455,6 +462,7 @@ func (w *world) loseMember() (ann, bob, eli *user) {
 }
 
 func TestAMemberThatARestoreAndATransferHaveLostIsTold(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, annLeaves := range []bool{false, true} {
 		w := newWorld(t, 1)
@@ -526,6 +534,7 @@ func TestAFormerMemberThatHasLostItsReturnDeclinesATransfer(t *testing.T) {
 }
 
 func TestAFormerMemberThatIsJoiningAgainKeepsATransfer(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 2)
 	team := w.team("ann", "bob", "cat")
@@ -547,6 +556,7 @@ func TestAFormerMemberThatIsJoiningAgainKeepsATransfer(t *testing.T) {
 }
 
 func TestARestoredFormerOwnerAgreesWithoutTheNewOwner(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat", "eli")

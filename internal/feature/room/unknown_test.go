@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // claimPost sends a text whose thread ID names a room, without the checks of an honest author.
@@ -68,6 +69,7 @@ func TestAPostWaitsInItsRoomUntilTheRoomIsKnown(t *testing.T) {
 }
 
 func TestPostsForTooManyUnknownRoomsAreRefused(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	team := newWorld(t, 1).team("ann", "eve")
 	ann, eve := team[0], team[1]

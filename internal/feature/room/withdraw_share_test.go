@@ -142,6 +142,7 @@ func TestTheAuthorAndTheOwnerWithdrawAPost(t *testing.T) {
 }
 
 func TestAnUnprovenOwnerCannotWithdrawKeptPosts(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
