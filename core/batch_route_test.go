@@ -109,7 +109,7 @@ func TestBatchesFallBackToSinglePosts(t *testing.T) {
 }
 
 func TestFanOutSharesOneRequest(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		r := newPipeRelay(t)

@@ -43,7 +43,7 @@ func TestFileIsHandedOverAtOnce(t *testing.T) {
 
 // A caller's timeout stands still while a slow relay keeps accepting packets.
 func TestAcceptedRoundsCountAsProgress(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	p := newFilePair(t)
 	p.queue([]byte("note"))
 	p.network.delay = 2 * progress.Interval
@@ -55,7 +55,7 @@ func TestAcceptedRoundsCountAsProgress(t *testing.T) {
 }
 
 func TestFilesLeaveRoomForTextsAndEachRunFillsIt(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	p := newFilePair(t, senderBytes(5<<20)) // three parts and the reserve
 	id := p.queue(randomContent(7 * filepart.Size))
 	for round := range int64(2) {

@@ -34,7 +34,7 @@ func (n *stallingNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestFileWhenTheSharedRelayIsUnresponsive(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		stalls func(r *http.Request, own bool) bool

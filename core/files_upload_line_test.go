@@ -22,7 +22,7 @@ import (
 func withUploads(c *relaysvc.Config) { c.Uploads.Off = false }
 
 func TestCopiesInOneEnqueueShareOneUpload(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	p := newUploadPair(t)
 	content := randomContent(2 * filepart.Size)
 	staged, err := p.alice.StageFile(t.Context(), "a", bytes.NewReader(content))
@@ -106,7 +106,7 @@ func TestExpiredFileKeepsItsUploadForItsOffer(t *testing.T) {
 
 // TestTextPassesAnUploadOnSlowLine sends a text while each direction of a file takes 100 s.
 func TestTextPassesAnUploadOnSlowLine(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t, withUploads)

@@ -166,7 +166,7 @@ func (p *uploadPair) finish(id string, content []byte) {
 }
 
 func TestUploadedFileIsOneMessage(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	p := newUploadPair(t)
 	for i, size := range []int{filestream.Chunk + 1, 2 * filestream.Chunk, filepart.Size, filepart.Size + 1, 3*filepart.Size - 1} {
 		p.up.Store(0)
@@ -319,7 +319,7 @@ type readerFunc func([]byte) (int, error)
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func TestTextDoesNotWaitForADownload(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	for name, receive := range map[string]func(*agent, context.Context, func(core.Event)) error{
 		"listen": (*agent).Listen,
 		"pull": func(a *agent, ctx context.Context, on func(core.Event)) error {

@@ -14,7 +14,7 @@ import (
 
 // An idle Keep checks once a minute, and still sends a message and runs upkeep on time.
 func TestIdleKeepWaitsForChanges(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, peer, _, relay := withSilentRelay(t)

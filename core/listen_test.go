@@ -19,7 +19,7 @@ import (
 // TestListenReportsItsState: the first event says how much waits and where the one
 // before ended, and each processed page or entry moves the cursor.
 func TestListenReportsItsState(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
@@ -95,7 +95,7 @@ func TestTrace(t *testing.T) {
 // Who listens is told why nothing comes for a while: an entry has to be fetched
 // again, here for lack of room in a page of the inbox, and there in the stream or while polling.
 func TestListenReportsRefetchedPackets(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	for _, where := range []string{"inbox", "stream", "poll"} {
 		t.Run(where, func(t *testing.T) {

@@ -65,7 +65,7 @@ func TestDirectLinkIsUsedBeforeAWorkingRelay(t *testing.T) {
 }
 
 func TestDeadLinkDoesNotKeepPacketsFromTheRelay(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())
@@ -78,7 +78,7 @@ func TestDeadLinkDoesNotKeepPacketsFromTheRelay(t *testing.T) {
 }
 
 func TestSilentRelayDoesNotDelayPacketsFromTheMesh(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, closed()), newAgent(t, r, open())

@@ -64,7 +64,7 @@ func TestUpkeepNotifiesContactsOfAMove(t *testing.T) {
 }
 
 func TestPacketsAtTheFormerRelayArrive(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	untilMessage := func(t *testing.T, receive func(context.Context, func(core.Event)) error) (n int) {
 		ctx, stop := context.WithCancel(t.Context())

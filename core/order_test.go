@@ -222,7 +222,7 @@ func (p *proxy) allDelivered(t *testing.T, a *agent) bool {
 
 // One recipient's unresponsive relay does not block messages to other peers.
 func TestRecipientsDoNotWait(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	r, p := newProxied(t)
 	bob, slow, quick := newAgent(t, r, closed()), newAgent(t, r, open()), newAgent(t, r, open())

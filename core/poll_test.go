@@ -16,7 +16,7 @@ import (
 // TestPoll: what waits is told first, then each message as it comes, and the
 // receive role is held all the while.
 func TestPoll(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())

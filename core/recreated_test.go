@@ -107,7 +107,7 @@ func (a *agent) insist(to *agent, text string) {
 // publishes, and nothing that is sent from then on is skipped, however far the
 // stream was before; also when it happens again.
 func TestRecreatedRelay(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob, carol := newAgent(t, r, open()), newAgent(t, r, closed()), newAgent(t, r, closed())
@@ -149,7 +149,7 @@ func (a *agent) wait(what string, f func() error) {
 // nothing of the one that is there (07#client-rules: "with since set to the last
 // processed id").
 func TestRecreatedRelayRegisteredByAnotherProcess(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())

@@ -144,7 +144,7 @@ func TestRefusalDoesNotWaitForASilentRelayEachTime(t *testing.T) {
 }
 
 func TestListenerOutlastsOneRelay(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	withTwoRelays(t, func(t *testing.T, p twoRelayPair) {
 		p.network.begin(p.home.url)
 		var messages atomic.Int64

@@ -43,7 +43,7 @@ func (f *forgetful) RoundTrip(q *http.Request) (*http.Response, error) {
 // A listener outlasts a relay that is lost once more while it comes back to it, and
 // does not register without end at one that never keeps it.
 func TestRelayLosesRegistrationRepeatedly(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	ways := map[string]func(*core.Endpoint, context.Context, func(core.Event)) error{
 		"stream": (*core.Endpoint).Listen,

@@ -53,7 +53,7 @@ func ExampleEndpoint_Run() {
 }
 
 func TestSendAndWaitResumesAndRunRepeats(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	ctx := t.Context()
 	relay, stop := startRelay()

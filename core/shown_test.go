@@ -60,7 +60,7 @@ func (b *postbox) last(messageID string) *packet.Packet {
 // and its kind, and the length of a first attempt, to the byte
 // (06#security-considerations, Relay).
 func TestShown(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	r := newRelay(t)
 	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())

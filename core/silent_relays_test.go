@@ -92,7 +92,7 @@ func (a *agent) mustPull() {
 // message to another peer is still sent in the same pass (agentlink: different
 // recipients never wait for each other).
 func TestSilentRelaysFreeTheirWorkerSlots(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way, _ := withSilentRelays(t, 3, 2)
@@ -116,7 +116,7 @@ func TestSilentRelaysFreeTheirWorkerSlots(t *testing.T) {
 
 // An immediate retry of all messages does not wait for silent relays either.
 func TestSilentRelaysDoNotBlockImmediateRetries(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way, _ := withSilentRelays(t, 3, 2)
@@ -143,7 +143,7 @@ func TestSilentRelaysDoNotBlockImmediateRetries(t *testing.T) {
 // The messages of a pass of upkeep do not wait for permit refreshes that such relays
 // do not take either, but those behind such a refresh (05#delivery-permits, Upkeep).
 func TestSilentRelaysDelayOnlyTheirOwnPermits(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way, near := withSilentRelays(t, 3, 2)
@@ -163,7 +163,7 @@ func TestSilentRelaysDelayOnlyTheirOwnPermits(t *testing.T) {
 // Regression: if a permit refresh took just long enough to free its worker slot, the
 // message after it waited for all other peers' refreshes.
 func TestMessageFollowsItsLatePermit(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, _, way, near := withSilentRelays(t, 1, 2)
@@ -218,7 +218,7 @@ func TestStoppedPassResumesWithOtherPeers(t *testing.T) {
 
 // Of many peers on one unresponsive relay, only one is served before other peers.
 func TestOnePeerPerRouteIsServedFirst(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, silent := withSilentRelay(t)

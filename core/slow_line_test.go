@@ -60,7 +60,7 @@ func (p *slowPair) sendAroundFile(size int) (id string, content []byte) {
 // TestReceiveOnSlowLine receives file parts that take 90 seconds each, longer than any
 // timeout of the client or the relay.
 func TestReceiveOnSlowLine(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	for name, receive := range map[string]func(*testing.T, context.Context, *slowPair, func(core.Event)) error{
 		"pull": func(_ *testing.T, ctx context.Context, p *slowPair, on func(core.Event)) error {
@@ -103,7 +103,7 @@ func downloaded(line *slownet.Line) int64 {
 }
 
 func TestStreamOnSlowLine(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t)
@@ -126,7 +126,7 @@ func TestStreamOnSlowLine(t *testing.T) {
 }
 
 func TestPullKeepsWhatArrivedBeforeTheLineDropped(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		p := newSlowPair(t)

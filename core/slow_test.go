@@ -86,7 +86,7 @@ func withSilentRelay(t *testing.T) (bob, quick *agent, behind []*agent, way *sil
 // counted as attempted, and are sent in order once the relay responds (agentlink:
 // different recipients never wait for each other).
 func TestSilentRelayDoesNotBlockOtherPeers(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, quick, behind, way := withSilentRelay(t)
@@ -136,7 +136,7 @@ func TestSilentRelayDoesNotBlockOtherPeers(t *testing.T) {
 // A pass of upkeep waits for such a relay once too, when a new signing key has made
 // permits for all peers due (05#delivery-permits, Upkeep).
 func TestSilentRelayDoesNotBlockPermitRefreshes(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		bob, _, behind, way := withSilentRelay(t)

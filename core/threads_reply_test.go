@@ -12,7 +12,7 @@ import (
 )
 
 func TestReplyDoesNotOvertakeReceipt(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	t.Run("alone", func(t *testing.T) { replyAfterLostReceipt(t, 0) })
 	t.Run("behind a batch", func(t *testing.T) { replyAfterLostReceipt(t, 3) })

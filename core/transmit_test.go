@@ -131,7 +131,7 @@ func TestClaimsHoldInASlowBacklog(t *testing.T) {
 
 // A backlog on a slow line is recorded as it leaves, and crosses the line once.
 func TestBacklogOnSlowLine(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		const n = 60

@@ -67,7 +67,7 @@ func TestReceiptsWaitInLine(t *testing.T) {
 // What has left the line without a receipt is processed again, and that counts
 // (06#receive-pipeline: "never permanently unconsumable").
 func TestLineEnds(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		fails    bool
@@ -108,7 +108,7 @@ func TestLineOfABlockedPeer(t *testing.T) {
 // A relay that takes just under the timeout for each receipt delays a page by the timeout,
 // not by the sum of its receipts.
 func TestNearlySlowRelayDoesNotBlockOtherPeers(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	for _, burst := range []int{maxOrdered - 1, 20} {
 		bubble.Test(t, func(t *testing.T) {

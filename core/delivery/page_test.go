@@ -127,7 +127,7 @@ func TestReceiptFailsWithinAPage(t *testing.T) {
 // The chunk that was processed while the receipt of an earlier one failed comes
 // again too, and what is new of it is told once.
 func TestReceiptFailsDuringTheNextChunk(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	w, alice, bob := friends(t)
 	const count = 70 // more than one chunk
@@ -301,7 +301,7 @@ func (e *endpoint) kept(peers ...*endpoint) (kept []any) {
 
 // A page comes to the same as its entries one by one, whatever is in it.
 func TestPageIsItsEntriesInOrder(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	w, alice, bob := friends(t)
 	carol := w.newEndpoint(t, "open", nil)

@@ -221,7 +221,7 @@ func TestTwoPacketsAwaitingRetry(t *testing.T) {
 // The window is bounded. Entries beyond the limit wait until the packet that awaits a
 // retry is finished.
 func TestReadingIsBounded(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	alice, _, net, entries := failFirstReceipt(t, nil)
 	r := alice.reading()

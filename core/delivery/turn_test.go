@@ -23,7 +23,7 @@ func (w *world) postedSince(n int) (ids []string) {
 // and whatever the results. Retries and messages to other peers neither wait nor block
 // (agentlink: jobs to one recipient leave in the order they were created).
 func TestFirstAttemptsInOrder(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	for name, refuse := range map[string]error{"taken": nil, "refused": fault.New(fault.RelayUnavailable, "down")} {
 		t.Run(name, func(t *testing.T) {
@@ -137,7 +137,7 @@ func TestTurnsWithoutTime(t *testing.T) {
 // the retry schedule, with the reason in its entry, and goes on when that is over
 // (agentlink: before each attempt, 06#outbox-sender step 3).
 func TestBeforeEachAttempt(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		spoil, mend func(alice, bob *endpoint)

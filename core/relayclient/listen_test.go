@@ -150,7 +150,7 @@ func TestListenEndsAtOnce(t *testing.T) {
 
 // TestListenFails covers connections that fail the same way each time.
 func TestListenFails(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	long := strings.Repeat("x", maxEventBytes)
 	for name, answer := range map[string]http.HandlerFunc{
 		"unavailable":   status(503, ""),
@@ -232,7 +232,7 @@ func TestListenIsCancelled(t *testing.T) {
 // TestStreamCutAnywhere cuts a stream after every byte, in order and not, and
 // expects each entry to be processed exactly once and in order.
 func TestStreamCutAnywhere(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	id := newIdentity(t)
 	entries := []string{packetEvent("catchup", 1), strings.ReplaceAll(packetEvent("message", 2), "\n", "\r\n"), strings.ReplaceAll(packetEvent("message", 3), "\n", "\r")}
 	whole := connected + strings.Join(entries, "")

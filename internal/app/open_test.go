@@ -65,7 +65,7 @@ func TestOpenReadsTheRulesAgain(t *testing.T) {
 }
 
 func TestRunReloadsChangedRules(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	alice, bob := apptest.Contacts(t)
 	alice.Configure(denyAll)

@@ -109,7 +109,7 @@ func buffering(limit int64) func(http.Handler) http.Handler {
 }
 
 func TestBreakingLine(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	for name, proxy := range map[string]func(http.Handler) http.Handler{"direct": direct, "buffering proxy": buffering(1 << 20)} {
 		t.Run(name, func(t *testing.T) {
@@ -161,7 +161,7 @@ func TestSmallRequestsPassATransfer(t *testing.T) {
 }
 
 func TestLongPathNeedsFewRoundTrips(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		const roundTrip = 40 * time.Millisecond

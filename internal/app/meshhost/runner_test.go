@@ -46,7 +46,7 @@ func newNode(t *testing.T, u *apptest.User, options *meshhost.Options) *node {
 }
 
 func TestNodesLinkOverTheirAddresses(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	alice, bob := apptest.Contacts(t)
 	a := newNode(t, alice, &meshhost.Options{Listen: []string{"127.0.0.1:0"}})

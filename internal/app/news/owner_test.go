@@ -215,7 +215,7 @@ func TestAChangeOfTheAddressIsAnnouncedAtTheEarlierOne(t *testing.T) {
 }
 
 func TestARunningProcessFollowsANewAddress(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	p := newPhone(t)
 	o := newPhoneOwner(t, "[notify]\ndesktop = false")

@@ -12,7 +12,7 @@ import (
 
 // A listener can attempt a message before the command that queued it.
 func TestFailedAttemptOfAnotherProcessIsExplained(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	for cause, want := range map[string]string{
 		"outage": "not relayed yet: the relay is unreachable or busy",

@@ -69,7 +69,7 @@ func TestSendKeepsTheMessageWhileTheRelayIsDown(t *testing.T) {
 }
 
 func TestSendToAllIsolatesFailuresAndSkipsDuplicates(t *testing.T) {
-	testsize.Long(t)
+	testsize.Concurrent(t)
 	t.Parallel()
 	alice, bob := apptest.Contacts(t)
 	carol, stranger := apptest.NewUser(t, alice.Relay(), "carol"), apptest.NewUser(t, alice.Relay(), "dave")

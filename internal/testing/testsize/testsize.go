@@ -62,6 +62,15 @@ func Long(t testing.TB) {
 	}
 }
 
+// Concurrent is [Long] for a test in which goroutines overlap. The test also runs with
+// -short, which selects the tests for the race detector.
+func Concurrent(t testing.TB) {
+	t.Helper()
+	if !testing.Short() {
+		Long(t)
+	}
+}
+
 // Bench returns the size of a benchmark. With -short it returns smallest, which only
 // shows that the benchmark still runs.
 func Bench[T any](usual, smallest T) T {
