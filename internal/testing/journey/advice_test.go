@@ -78,11 +78,11 @@ func (p *person) followDoctor() {
 	refused := map[string]bool{} // by fix
 	for round := 0; ; round++ {
 		findings := query[struct{ Findings []finding }](p, "doctor").Findings
-		findings = slices.DeleteFunc(findings, func(f finding) bool { return f.Severity == "ok" || f.Severity == "info" })
 		fixable := false
 		for _, f := range findings {
 			p.w.checkHints("ace doctor", f.Fix+"\n"+f.Advice)
 			switch {
+			case f.Severity == "ok", f.Severity == "notice":
 			case f.Fix == "" && f.Advice == "":
 				p.w.report("advice", "doctor gives no next step for "+f.Code, "%s: %s", p, f.Message)
 			case f.Fix == "":
