@@ -9,7 +9,6 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -19,12 +18,13 @@ import (
 //
 // A peer is absent if no relay has its descriptor, if its queue is full, or if a copy has had no
 // receipt for silenceSeconds. All copies become due when a packet of the peer arrives, when the
-// probe ends, and when a relay accepts a copy but does not hold the parked ones.
+// probe ends, and when a relay accepts a copy and has no recent packet of the parked ones.
 
 const (
 	silenceSeconds = 3600
-	// heldSeconds is how long a relay is trusted to hold a packet that still opens; see young.go.
-	heldSeconds = wire.OfflineWindowSeconds - youngSeconds
+	// heldSeconds is how long a parked copy needs no new packet. Any run may be the last one before
+	// the peer's descriptor expires, and the packets of that run must outlast most of a further week.
+	heldSeconds = 86400
 	// unknownSeconds is how long the copies for a peer share a lookup that found no descriptor.
 	unknownSeconds = 60
 )

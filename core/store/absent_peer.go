@@ -14,7 +14,7 @@ const isTextCopy = "+type = 'ace:text:1' AND EXISTS (SELECT 1 FROM room_copy WHE
 type AbsentPeer struct {
 	Peer      string
 	Probe     string // the copy that stays on the retry schedule; "" if the peer is not absent
-	HeldUntil int64  // until then, a relay holds a packet of every parked copy
+	HeldUntil int64  // until then, a relay has a recent packet of every parked copy
 	ResumedAt int64  // when the last absence ended, or 0
 }
 
