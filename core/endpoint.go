@@ -133,6 +133,7 @@ type Endpoint struct {
 	reconnected chan struct{} // see [Endpoint.routeMayWork]
 
 	pairingChanged chan struct{} // see [Endpoint.followReceived]
+	fetched        chan struct{} // see [Endpoint.watchInstallations]
 
 	storeRecreated bool
 
@@ -163,7 +164,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		c.Card.Contact = descriptor.ContactClosed
 	}
 	e := &Endpoint{config: c, reconnected: make(chan struct{}, 1)}
-	e.pairingChanged = make(chan struct{}, 1)
+	e.pairingChanged, e.fetched = make(chan struct{}, 1), make(chan struct{}, 1)
 	e.keepHandled.Store(c.KeepHandled)
 	e.keepSent.Store(c.KeepSent)
 	e.listens.Store(c.ListensSince)

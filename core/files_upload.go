@@ -46,6 +46,7 @@ func (e *Endpoint) listenerWork(on func(Event)) func(context.Context) {
 		var following sync.WaitGroup
 		defer following.Wait()
 		following.Go(func() { e.followReceived(ctx) })
+		following.Go(func() { e.watchInstallations(ctx) })
 		delivery.Uploads(e.node, e.config.Clock).Downloader(func(r delivery.Result) { e.emit(ctx, r, on) }).Follow(ctx)
 	}
 }

@@ -63,7 +63,10 @@ func (e *Endpoint) observer(on func(Event)) inboxloop.Observer {
 		}
 	}
 	return inboxloop.Observer{
-		Result:     func(ctx context.Context, r delivery.Result) { e.emit(ctx, r, on) },
+		Result: func(ctx context.Context, r delivery.Result) {
+			e.noteFetched()
+			e.emit(ctx, r, on)
+		},
 		Connected:  e.routeMayWork,
 		Connection: func(c inboxloop.Connection) { report(Event{Kind: EventConnection, Connection: (*ConnectionEvent)(&c)}) },
 		Relay:      func(c inboxloop.Connection) { report(Event{Kind: EventRelay, Relay: (*ConnectionEvent)(&c)}) },

@@ -9,7 +9,6 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/inboxloop"
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
-	"github.com/ace-toolkit/ace/internal/sys/progress"
 )
 
 // PullReport counts the results of [Endpoint.Pull].
@@ -122,14 +121,6 @@ func (e *Endpoint) pullInboxes(ctx context.Context, max int, observer inboxloop.
 	}
 	e.turnAfterPull(ctx)
 	return report, err
-}
-
-// findOtherInstallation follows a pull that has fetched something, because those packets no longer
-// reach another installation. The next such pull or upkeep repeats a search that fails.
-func (e *Endpoint) findOtherInstallation(ctx context.Context) {
-	ctx, cancel := progress.WithTimeout(ctx, afterPullTimeout)
-	defer cancel()
-	_ = e.presence.FindOtherInstallation(ctx, e.config.Clock())
 }
 
 // PullFormer is like [Endpoint.Pull] for the relays that the identity has left in the

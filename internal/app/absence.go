@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/view"
 )
@@ -33,25 +32,4 @@ func (s *Session) AbsenceNotice(ctx context.Context, reader string) (text string
 	return view.AbsenceNotice(a), func() {
 		_ = s.Endpoint().Store().Update(ctx, func(tx *store.Tx) error { return tx.SetToldOfAbsence(reader, a) })
 	}
-}
-
-// OtherInstallation returns the warning that the identity is also in use on another machine, or "".
-// It does not contact a relay.
-func (s *Session) OtherInstallation(ctx context.Context) string {
-	ctx = context.WithoutCancel(ctx)
-	var at int64
-	_ = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) { // the caller's own work reports a failing store
-		at, err = tx.OtherInstallation()
-		return err
-	})
-	if at == 0 {
-		return ""
-	}
-	status, _ := s.Endpoint().Status(ctx, core.StatusOptions{Offline: true})
-	for _, f := range status.Findings {
-		if f.Code == "other_installation" {
-			return s.FindingText(f)
-		}
-	}
-	return ""
 }

@@ -162,7 +162,7 @@ func (s *Session) Run(ctx context.Context, o RunOptions, on func(Event)) error {
 func (r *runner) runEndpoint(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	tasks := []func(context.Context) error{r.suspendable(r.followSettings), r.suspendable(r.maintain), r.suspendable(r.reportChains)}
+	tasks := []func(context.Context) error{r.suspendable(r.followSettings), r.suspendable(r.maintain), r.suspendable(r.reportWarnings)}
 	if r.Reporter != nil {
 		tasks = append(tasks, func(ctx context.Context) error {
 			r.Reporter(ctx, r.on)
@@ -195,6 +195,26 @@ func (r *runner) runEndpoint(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// warningInterval is the shortest time between two checks of reportWarnings.
+const warningInterval = time.Second
+
+// reportWarnings checks after each change of the store for what the owner must know.
+func (r *runner) reportWarnings(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	changes := r.session.watchStore(ctx)
+	defer finish(stop, changes)
+	for ctx.Err() == nil {
+		r.reportChains(ctx)
+		r.reportOtherInstallation(ctx)
+		select {
+		case <-ctx.Done():
+		case <-time.After(warningInterval):
+			<-changes
+		}
+	}
+	return nil
 }
 
 // suspendable returns a task that ends before Ctrl-Z stops the process, and starts

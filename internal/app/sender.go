@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/policy"
@@ -81,32 +80,20 @@ func chainFinding(c core.ReplyChain) core.Finding {
 	}
 }
 
-// chainInterval is the shortest time between two checks for reply chains.
-const chainInterval = time.Second
-
 // reportChains warns when a chain becomes long, and again at each tenfold length.
-func (r *runner) reportChains(ctx context.Context) error {
-	ctx, stop := context.WithCancel(ctx)
-	changes := r.session.watchStore(ctx)
-	defer finish(stop, changes)
-	for ctx.Err() == nil {
-		if chains, err := r.session.replyChains(ctx); err == nil { // receiving reports a failing store
-			reported := map[string]int64{}
-			for _, c := range chains {
-				last := r.chains[c.Peer]
-				reported[c.Peer] = last
-				if c.Replies < last || c.Replies >= 10*last {
-					reported[c.Peer] = c.Replies
-					r.session.app.Warn("%s", r.session.FindingText(chainFinding(c)))
-				}
-			}
-			r.chains = reported
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(chainInterval):
-			<-changes
+func (r *runner) reportChains(ctx context.Context) {
+	chains, err := r.session.replyChains(ctx)
+	if err != nil { // receiving reports a failing store
+		return
+	}
+	reported := map[string]int64{}
+	for _, c := range chains {
+		last := r.chains[c.Peer]
+		reported[c.Peer] = last
+		if c.Replies < last || c.Replies >= 10*last {
+			reported[c.Peer] = c.Replies
+			r.session.app.Warn("%s", r.session.FindingText(chainFinding(c)))
 		}
 	}
-	return nil
+	r.chains = reported
 }

@@ -28,7 +28,7 @@ type Session struct {
 	forAgent       atomic.Bool                   // see ServeAgent
 	audits         combine.Calls[store.Audit, error]
 	ran            atomic.Bool            // Run has been called
-	warnedOfOther  atomic.Bool            // the warning of OtherInstallation has been given
+	warnedOfOther  atomic.Int64           // see warnOfOtherInstallation
 	outcome        atomic.Pointer[string] // see SetOutcome
 	files          filewatch.Watcher
 	saved          savedConfig

@@ -84,12 +84,7 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 	finishUpkeep := s.upkeepBeforeSend(ctx)
 	return func() {
 		finishUpkeep()
-		if s.warnedOfOther.Load() { // a session may send many messages
-			return
-		}
-		if warning := s.OtherInstallation(ctx); warning != "" && !s.warnedOfOther.Swap(true) {
-			s.app.Warn("%s", warning)
-		}
+		s.warnOfOtherInstallation(ctx)
 	}
 }
 
@@ -160,12 +155,7 @@ func (s *Session) UpkeepAroundPull(ctx context.Context) (finish func(error)) {
 		s.PublishBeforeReceiving(ctx)
 	}
 	return func(failed error) {
-		defer func() {
-			if warning := s.OtherInstallation(ctx); warning != "" {
-				s.warnedOfOther.Store(true)
-				s.app.Warn("%s", warning)
-			}
-		}()
+		defer s.warnOfOtherInstallation(ctx)
 		switch {
 		case errors.Is(failed, fault.LockBusy): // the receiver runs upkeep
 			return

@@ -2,6 +2,7 @@ package mcp
 
 import (
 	"context"
+	"strings"
 
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/news"
@@ -17,14 +18,22 @@ var failureHints = map[store.NewsKind]string{
 	store.NewsLapsed:   "the contact has been away too long and must reconnect; tell the owner if you need it",
 }
 
+const usedElsewhere = "This identity is also in use on another machine, so messages may be missing here. Tell the owner."
+
 // addFailures adds to a result the failures and the absence that no earlier result has reported.
 // It quotes nothing that a peer wrote.
 func (c *call) addFailures(ctx context.Context, r result) {
 	f := c.failures
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if absence, told := c.session.AbsenceNotice(ctx, "agent "+c.session.Agent(ctx).Name()); absence != "" {
-		r.members["absence"] = absence
+	absence, told := c.session.AbsenceNotice(ctx, "agent "+c.session.Agent(ctx).Name())
+	elsewhere := c.session.OtherInstallation(ctx) != ""
+	if elsewhere && !f.toldOfOther {
+		absence = strings.TrimSpace(absence + " " + usedElsewhere)
+	}
+	if f.toldOfOther = elsewhere; absence != "" {
+		ofRoom, _ := r.members["absence"].(string)
+		r.members["absence"] = strings.TrimSpace(absence + " " + ofRoom)
 		told()
 	}
 	if other := f.current; other != nil && (other.writing || other.call.Err() == nil) {

@@ -15,6 +15,8 @@ import (
 type failureCarrier struct {
 	mu      sync.Mutex
 	current *carriedNotice // nil if no result has an unrecorded notice
+	// toldOfOther is set while a result has reported another installation, and that is still true.
+	toldOfOther bool
 }
 
 type carriedNotice struct {

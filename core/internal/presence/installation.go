@@ -45,12 +45,12 @@ func (p *Publication) noteOtherInstallation(tx *store.Tx, served []wire.Value) e
 	if err != nil || found == 0 && !p.force {
 		return err
 	}
-	known, err := tx.OtherInstallation()
-	if p.force && found <= known || p.after > 0 { // an import states what was published before
-		found = 0
-	}
-	if err != nil || found == known {
+	known, err := OtherInstallation(tx, p.now)
+	if err != nil {
 		return err
+	}
+	if p.force && known != 0 || p.after > 0 { // an import states what was published before
+		found = 0
 	}
 	return tx.SetOtherInstallation(found)
 }

@@ -114,9 +114,23 @@ func (tx txn) noteRestore() error {
 	if err := tx.Run("DELETE FROM room_invitation WHERE outgoing /* scans: once after a restore */"); err != nil {
 		return err
 	}
-	ids, err := tx.Texts("SELECT id FROM room WHERE state = 'member' /* scans: once after a restore */")
+	return tx.applyToAll(roster.Restored{})
+}
+
+// noteOtherInstallation asks the members to repeat the changes and withdrawals that another
+// installation may have fetched.
+func (tx txn) noteOtherInstallation() error {
+	if changed, err := tx.Store.TakeInstallationChange(); err != nil || !changed {
+		return err
+	}
+	return tx.applyToAll(roster.Missed{})
+}
+
+// applyToAll applies an event to each room that this identity is in.
+func (tx txn) applyToAll(e roster.Event) error {
+	ids, err := tx.Texts("SELECT id FROM room WHERE state = 'member' /* scans: the events are rare */")
 	for i := 0; err == nil && i < len(ids); i++ {
-		err = tx.apply(ids[i], roster.Restored{})
+		err = tx.apply(ids[i], e)
 	}
 	return err
 }

@@ -39,6 +39,9 @@ func (r Rooms) upkeep(ctx context.Context) error {
 		if err := tx.noteRestore(); err != nil {
 			return err
 		}
+		if err := tx.noteOtherInstallation(); err != nil {
+			return err
+		}
 		return tx.noteRejections()
 	}
 	runPostTasks := func(tx txn) error { return tx.posts().RunTasks() }

@@ -125,13 +125,28 @@ func (Leave) apply(s *State) error {
 type Restored struct{}
 
 func (Restored) apply(s *State) error {
+	s.Unconfirmed = s.askAll() || s.Unconfirmed
+	return nil
+}
+
+// Missed says that another installation of this identity may have fetched some of the room's messages.
+// The identity asks every member for its state.
+type Missed struct{}
+
+func (Missed) apply(s *State) error {
+	s.askAll()
+	return nil
+}
+
+// askAll asks every other member for its state, and reports whether there is one.
+func (s *State) askAll() (asked bool) {
 	for _, m := range s.Members.Present() {
 		if s.Status == Joined && m.ACEID != s.Self {
-			s.Unconfirmed, s.peer(m.ACEID).Ask = true, true
+			asked, s.peer(m.ACEID).Ask = true, true
 			s.request(m.ACEID, Notice{Kind: NoticeState, Replaces: true})
 		}
 	}
-	return nil
+	return asked
 }
 
 // checkOwner checks that this identity owns the room, and that other is "" or another present member.
