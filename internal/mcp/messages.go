@@ -148,6 +148,7 @@ func (c *call) search(ctx context.Context) (result, error) {
 		})
 		if err == nil && !c.args.has("cursor") {
 			err = c.addSharedMatches(ctx, &r, page, f)
+			found = found || r.members["events"] != nil
 		}
 		return r, found, err
 	})

@@ -54,7 +54,7 @@ func (f matcher) header(m Message) bool {
 		f.Sent && !m.Outgoing,
 		f.Unread && !m.Unread,
 		f.Read && m.Unread,
-		m.At < max(f.Since, f.ArrivedSince), // no post is shown as written after its arrival
+		m.At < f.Since,
 		f.Before != 0 && m.At >= f.Before && !m.IsPost():
 		return false
 	}
@@ -74,7 +74,7 @@ func (f matcher) message(m Message) bool {
 	switch {
 	case f.Thread != "" && f.Thread != m.ThreadID, f.Unhandled && m.Handled, f.Damaged && !m.Damaged,
 		f.Peer != "" && f.Peer != m.Peer.ID && f.Peer != m.With().ID,
-		m.ShownAt() < f.Since, f.Before != 0 && m.ShownAt() >= f.Before:
+		f.Before != 0 && m.ShownAt() >= f.Before:
 		return false
 	case len(f.Words) == 0:
 		return true

@@ -132,8 +132,7 @@ type Filter struct {
 	Unread, Read   bool
 	Unhandled      bool
 	Damaged        bool
-	Since, Before  int64    // Since <= ShownAt < Before, which dates a post by its writing
-	ArrivedSince   int64    // ArrivedSince <= At
+	Since, Before  int64    // Since <= At and ShownAt < Before, so a late post matches by its arrival or its writing
 	Words          []string // each occurs in the body, in any letter case
 }
 

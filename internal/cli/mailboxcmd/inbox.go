@@ -127,7 +127,7 @@ func (o inboxOptions) filter(a *command.Invocation) (f mailbox.Filter, err error
 	if f.Folder, err = mailbox.ParseFolder("--in", cmp.Or(o.folder, string(f.Folder))); err != nil {
 		return f, app.AsUsage(err)
 	}
-	f.ArrivedSince, err = a.Since("--since", o.since)
+	f.Since, err = a.Since("--since", o.since)
 	return f, err
 }
 
@@ -215,7 +215,7 @@ func storedFor(ctx context.Context, s *app.Session, f mailbox.Filter, limit int)
 // stored returns the newest received messages that match f, oldest first.
 func stored(ctx context.Context, s *app.Session, f mailbox.Filter, limit int) (messages []core.Message, err error) {
 	if f.Folder == mailbox.All && f.Agent == "" { // the endpoint finds unhandled messages without decrypting the others
-		return s.Endpoint().Inbox(ctx, core.InboxFilter{From: f.Peer, Type: f.Type, ThreadID: f.Thread, Unhandled: f.Unhandled, Since: f.ArrivedSince, Limit: limit})
+		return s.Endpoint().Inbox(ctx, core.InboxFilter{From: f.Peer, Type: f.Type, ThreadID: f.Thread, Unhandled: f.Unhandled, Since: f.Since, Limit: limit})
 	}
 	err = s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
 		messages = append(messages, m.Received())

@@ -36,7 +36,7 @@ func TestAgentsWithdrawTheirPostsAndReadSharedOnes(t *testing.T) {
 	})
 	transcript["cursor"] = bob.call("ace_inbox", transcript, "messages.#", "0").at("cursor")
 	page := bob.call("ace_inbox", transcript, "messages.#", "0", "events.0.kind", "shared_post", "events.0.shared.cut", "true")
-	bob.call("ace_inbox", object{"action": "search", "from": "team"}, "messages.#", "0", "events.0.postId", page.at("events.0.postId"))
+	bob.call("ace_inbox", object{"action": "search", "from": "team", "waitSeconds": 20}, "messages.#", "0", "events.0.postId", page.at("events.0.postId"), "timedOut", "false")
 	if text := page.at("events.0.shared.text"); len(text) < 1000 || len(text) > 4096 || !strings.Contains(page.at("untrusted"), "events[].shared") {
 		t.Errorf("the shared text has %d bytes, and these paths are untrusted: %s", len(text), page.at("untrusted"))
 	}

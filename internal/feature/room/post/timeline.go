@@ -62,7 +62,8 @@ const (
 	entryColumns = "e.at, e.member, e.seq, e.room, e.kind, e.ref, e.detail"
 	selectSpan   = "SELECT " + entryColumns + `, coalesce(m.position, 0) FROM room_entry AS e LEFT JOIN mail AS m ON m.source = e.source
 		WHERE e.room = ? AND (e.at, e.member, e.seq) > (?, ?, ?) AND (e.at, e.member, e.seq) < (?, ?, ?)
-		AND (e.source IS NOT NULL OR NOT ? OR ? AND e.kind = 'shared_post') AND coalesce(m.at, e.at / 1000) >= ? AND (? OR (m.folder IS 'trash') = ?) ORDER BY `
+		AND (e.source IS NOT NULL OR NOT ? OR ? AND e.kind = 'shared_post')
+		AND coalesce(m.at, (SELECT nullif(received_at, 0) FROM room_shared WHERE entry = e.seq), e.at / 1000) >= ? AND (? OR (m.folder IS 'trash') = ?) ORDER BY `
 	selectOldestFirst = selectSpan + "e.at, e.member, e.seq LIMIT ?"
 	selectNewestFirst = selectSpan + "e.at DESC, e.member DESC, e.seq DESC LIMIT ?"
 )
