@@ -47,8 +47,8 @@ func helpText(line string) string {
 var (
 	// hintedCommand matches a command in prose, up to the punctuation or the conjunction that ends it.
 	hintedCommand = regexp.MustCompile(`(?im)(run |see |try |with |use |fix: |hint: )?\bace (?:--(?:as|home) \S+ )*([a-z].*?)(?:[.,;:)](?: |$)| (?:or|and|then|to|if) |$)`)
-	// anyCommand matches the prose after a "run ace" that stands for any command.
-	anyCommand = regexp.MustCompile(`^(once|twice|again|within|on|in|at|there|here|as|for|from|with|since|after|before|regularly|while)\b`)
+	// anyCommand matches the prose after a "run ace" that stands for any command, or a verb with its object.
+	anyCommand = regexp.MustCompile(`^(once|twice|again|within|on|in|at|there|here|as|for|from|with|since|after|before|regularly|while|[a-z]+s (the|a|it|its|your|this))\b`)
 	flagName   = regexp.MustCompile(`(?:^| )(--[a-z-]+)`)
 )
 
