@@ -69,9 +69,11 @@ func (tx *Tx) CountDescriptorsDue(now int64) (n int, err error) {
 	return n, err
 }
 
-// CountDescriptorsDueAway counts those of [Tx.CountDescriptorsDue] whom a request has found away since a time.
+// CountDescriptorsDueAway counts those of [Tx.CountDescriptorsDue] whose contact has lapsed, or whom
+// a request has found away since a time.
 func (tx *Tx) CountDescriptorsDueAway(now, since int64) (n int, err error) {
 	_, err = tx.get(`SELECT count(*) FROM contact WHERE state = 'admitted' AND prekey_lost_until <> 0 AND prekey_lost_until > ?
-		AND EXISTS (SELECT 1 FROM repeated_request AS r WHERE r.peer = contact.peer AND r.failed_at >= ?)`, []any{now, since}, &n)
+		AND (EXISTS (SELECT 1 FROM repeated_request AS r WHERE r.peer = contact.peer AND r.failed_at >= ?)
+			OR EXISTS (SELECT 1 FROM permit AS p WHERE p.peer = contact.peer AND p.direction = 'held' AND +p.reconnect_until <> 0))`, []any{now, since}, &n)
 	return n, err
 }

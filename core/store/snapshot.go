@@ -69,14 +69,17 @@ func (tx *Tx) TakeRestored() (bool, error) {
 // lastErrorBackup is the last error of the messages that a snapshot has stopped.
 const lastErrorBackup = "not attempted again after a backup"
 
-// restoredVersion is the first schema version with OutboxEntry.Restored.
-const restoredVersion = 23
+// The first schema versions with OutboxEntry.Restored, and with the records of posts.
+const restoredVersion, postRecordVersion = 23, 41
 
 const expireInSnapshot = `UPDATE outbox SET state = 'expired', restored = NOT control, abandoned = (state = 'pending_approval'), settled_at = ?,
 	claimed_until = 0, last_error = iif(control, '', '` + lastErrorBackup + `') WHERE state IN ('pending', 'pending_approval')`
 
 // Stopped is a message that was unfinished when a backup was made.
-type Stopped struct{ MessageID, Peer string }
+type Stopped struct {
+	MessageID, Peer string
+	PostID          string // "" unless it is a copy of a post, and in a store older than post records
+}
 
 // StoppedByBackup returns the messages that a backup has stopped in the restored store at
 // path, oldest first. Code: storage_failed.
@@ -95,8 +98,13 @@ func StoppedByBackup(ctx context.Context, path string) ([]Stopped, error) {
 	if version < restoredVersion { // the store is migrated only when it is first opened
 		stopped = "last_error = '" + lastErrorBackup + "'"
 	}
-	return rows(tx, func(r scanner) (m Stopped, err error) { return m, r.Scan(&m.MessageID, &m.Peer) },
-		"SELECT message_id, peer FROM outbox WHERE state = 'expired' AND "+stopped+" ORDER BY seq")
+	postID := "''"
+	if version >= postRecordVersion {
+		postID = `coalesce((SELECT p.id FROM room_copy AS c CROSS JOIN post AS p ON p.room = c.room AND p.key = c.post AND p.own
+			WHERE c.message_id = outbox.message_id), '')`
+	}
+	return rows(tx, func(r scanner) (m Stopped, err error) { return m, r.Scan(&m.MessageID, &m.Peer, &m.PostID) },
+		"SELECT message_id, peer, "+postID+" FROM outbox WHERE state = 'expired' AND "+stopped+" ORDER BY seq")
 }
 
 // Snapshot writes a consistent copy of the store into an empty file at path and

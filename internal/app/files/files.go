@@ -169,7 +169,7 @@ func (s *Service) Copy(ctx context.Context, f core.File, w io.Writer) error {
 	content, err := s.Endpoint().OpenFile(ctx, f.Peer, f.MessageID)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return apperr.Hintf(err, "backups do not include the content of files; ask the peer to send it again")
+		return apperr.Hintf(err, "backups do not include the content of files; copy it from your old machine, or ask the peer to send it again")
 	case errors.Is(err, fault.InvalidArgument):
 		return apperr.Hintf(app.AsUsage(err), "%s", unavailableHint(f))
 	case err != nil:

@@ -16,7 +16,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/base/backoff"
 	"github.com/ace-toolkit/ace/internal/base/failpoint"
 	"github.com/ace-toolkit/ace/internal/feature/room"
-	"github.com/ace-toolkit/ace/internal/proto/sealedpermit"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
@@ -145,6 +144,8 @@ func (s *Reader) describeNews(f Failure) string {
 		peer += " in room " + f.Room
 	}
 	ace := func(args string) string { return s.app.CommandLine(s.app.Options.Identity, args) }
+	const resumes = "it resumes by itself as you both keep using ace; to see how soon:"
+	why := ace("why " + view.ShellQuote(cmp.Or(f.PeerName, f.Peer)))
 	switch {
 	case f.Kind == store.NewsExpired && id == "":
 		return fmt.Sprintf("a message to %s expired without a receipt, and has since been deleted", peer)
@@ -172,9 +173,9 @@ func (s *Reader) describeNews(f Failure) string {
 	case !f.Resumes:
 		return fmt.Sprintf("your contact with %s has lapsed, so you cannot write to it; ask it for a new link or invitation", peer)
 	case s.Identity().Settings.Reconnect:
-		return fmt.Sprintf("your contact with %s has lapsed, so your messages to it are queued; it %s; with %s you need not wait", peer, sealedpermit.Rule, ace("maintain"))
+		return fmt.Sprintf("your contact with %s has lapsed, so your messages to it are queued; %s %s", peer, resumes, why)
 	}
-	return fmt.Sprintf("your contact with %s has lapsed, so your messages do not reach it yet; it %s; with %s you need not wait", peer, sealedpermit.Rule, ace("maintain"))
+	return fmt.Sprintf("your contact with %s has lapsed, so your messages do not reach it yet; %s %s", peer, resumes, why)
 }
 
 // Reporter returns the task for the Reporter of [app.RunOptions] that tells an audience of

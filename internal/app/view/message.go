@@ -92,7 +92,7 @@ type PrunedResult struct {
 func (r PrunedResult) Render(p *Page) { p.Line("removed %s", Count(int(r.Removed), "message")) }
 
 func (r MessageResult) Render(p *Page) {
-	p.Row("message", r.MessageID)
+	p.IDRow(r.PostID, r.MessageID)
 	if r.WrittenBy != nil && r.WrittenBy.Agent != nil {
 		p.Row("from", r.WrittenBy.name)
 	} else {

@@ -133,6 +133,15 @@ func (r OutgoingResult) renderPost(p *Page) {
 	p.staysHeld(id)
 }
 
+// IDRow writes the row with the ID of a message. A terminal gets that of a post instead, if postID is not "".
+func (p *Page) IDRow(postID, messageID string) {
+	if p.TTY && postID != "" {
+		p.Row("post", postID)
+		return
+	}
+	p.Row("message", messageID)
+}
+
 // PostOrMessageID is [Page.MessageID], but a terminal shows the ID of a post, which is the same at
 // all members. Scripts keep getting the message ID. postID is "" for another message.
 func (p *Page) PostOrMessageID(postID, messageID string) string {

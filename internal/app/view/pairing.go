@@ -105,6 +105,6 @@ func (e ExpectedRequests) Render(p *Page) {
 		}
 	}
 	if reasons != nil {
-		p.Row(p.Label("card open for", "open for"), strings.Join(reasons, ", ")+"; other strangers are dropped")
+		p.Row(p.Label("card open for", "expected"), strings.Join(reasons, ", ")+p.Label("; other strangers are dropped", "; nobody else can ask for contact"))
 	}
 }

@@ -28,7 +28,7 @@ func (r PublishedResult) Render(p *Page) {
 		p.Line("published your public keys, which ace renews whenever you use it")
 	}
 	if r.Card {
-		p.Line("published the card")
+		p.Line("published %s", p.Label("the card", "your public profile"))
 	}
 	if r.Nothing() {
 		p.Line("%s at %s", p.Label("nothing to publish", "your entry is up to date"), r.Relay)

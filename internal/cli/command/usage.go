@@ -148,7 +148,11 @@ func nearestFlag(cmd *cobra.Command, name string) string {
 			names = append(names, f.Name)
 		}
 	})
-	return spelling.Nearest(strings.ToLower(name), names, min(2, len(name)/2))
+	near := spelling.Nearest(strings.ToLower(name), names, min(2, len(name)/2))
+	if 2*len(near) <= len(name) { // --last is no misspelling of --as
+		return ""
+	}
+	return near
 }
 
 // CheckSubcommand fails if cmd is a group and the command line names a
@@ -170,8 +174,23 @@ func (a *Invocation) UnknownCommand(parent *cobra.Command, name string) error {
 	if near := parent.SuggestionsFor(name); len(near) > 0 {
 		return apperr.Hintf(err, "did you mean %s %s?", parent.CommandPath(), strings.Join(near, " or "))
 	}
+	if nested := nestedCommands(parent, name); len(nested) > 0 {
+		return apperr.Hintf(err, "did you mean %s?", strings.Join(nested, " or "))
+	}
 	if !parent.HasParent() {
 		return apperr.Hintf(err, "ace help --all lists the commands")
 	}
 	return apperr.Hintf(err, "%s --help lists the commands", parent.CommandPath())
+}
+
+// nestedCommands returns the commands with a name in the groups of parent.
+func nestedCommands(parent *cobra.Command, name string) (paths []string) {
+	for _, group := range parent.Commands() {
+		for _, cmd := range group.Commands() {
+			if cmd.Name() == name && !group.Hidden && !cmd.Hidden {
+				paths = append(paths, cmd.CommandPath())
+			}
+		}
+	}
+	return paths
 }

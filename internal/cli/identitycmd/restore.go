@@ -1,6 +1,7 @@
 package identitycmd
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -75,6 +76,7 @@ type restoredResult struct {
 	Stopped []stoppedMessage `json:"stopped"`
 
 	publish string // the command that makes that check
+	count   int    // the stopped messages, where all copies of a post count as one
 	list    string // the command that lists the stopped messages
 	retry   string // the command that queues the stopped messages again
 }
@@ -106,8 +108,8 @@ func (r restoredResult) Render(p *view.Page) {
 	}
 	if len(r.Stopped) > 0 {
 		sentence(p, "the backup has %s without a receipt, which ace does not send again by itself, because you may have withdrawn some since; to see them: %s",
-			view.Count(len(r.Stopped), "sent message"), r.list)
-		sentence(p, "a file, an unapproved message or a step of a deal or task needs a new message; to send the texts again, which nobody then sees twice:")
+			view.Count(r.count, "sent message"), r.list)
+		sentence(p, "to send the texts among them again, which nobody then sees twice (anything else needs a new message):")
 		p.Line("  %s", r.retry)
 	}
 	if r.Pending {
@@ -168,12 +170,14 @@ func printRestored(ctx context.Context, a *command.Invocation, r *rekey.Restore)
 		if err != nil {
 			return apperr.WithHint(err, "the backup was restored; to see its unfinished messages: %s", answer.list)
 		}
-		retry := []string{"outbox retry"}
+		var ids []string
 		for _, m := range stopped {
 			answer.Stopped = append(answer.Stopped, stoppedMessage{m.MessageID, m.Peer})
-			retry = append(retry, m.MessageID[:view.MessageIDShown])
+			if id := cmp.Or(m.PostID, m.MessageID)[:view.MessageIDShown]; !slices.Contains(ids, id) {
+				ids = append(ids, id)
+			}
 		}
-		answer.retry = commandFor(a, r.Identity.Name, strings.Join(retry, " "))
+		answer.count, answer.retry = len(ids), commandFor(a, r.Identity.Name, "outbox retry "+strings.Join(ids, " "))
 	}
 	if answer.identityResult, err = describe(a, r.Identity); err != nil {
 		return err

@@ -105,7 +105,7 @@ func (r outgoingMessage) content() view.MessageResult {
 }
 
 func (r outgoingMessage) Render(p *view.Page) {
-	p.Row("message", r.MessageID)
+	p.IDRow(r.PostID, r.MessageID)
 	if r.Room != "" {
 		p.Row("to", r.Audience())
 	} else {

@@ -42,16 +42,39 @@ func TestAnUnfinishedFileHasTheIDOfItsPost(t *testing.T) {
 	}
 }
 
-func TestAQuerySelectsAPostByItsWriting(t *testing.T) {
+func TestAQuerySelectsALatePostByEitherTime(t *testing.T) {
 	s := newTeam(t)
 	s.form("1", "bob")
 	s.run("ann send team minutes")
 	s.Ahead.Add(2 * clitest.Day)
 	s.run("bob pull")
 	for line, want := range map[string]string{
-		"search since:1d": "0", "search before:1d": "1", "search since:3d": "1", "search before:3d": "0",
-		"inbox list --since 1d": "1", "room read team --since 1d": "1", // these flags select by arrival
+		"search since:1d": "1", "search before:1d": "1", "search since:3d": "1", "search before:3d": "0",
+		"inbox list --since 1d": "1", "room read team --since 1d": "1",
 	} {
 		s.prints(want, "bob "+line+" --jq length")
+	}
+}
+
+func TestASharedPostCountsFromItsArrival(t *testing.T) {
+	s := newTeam(t)
+	link := s.form("2", "bob")
+	s.run("ann send team minutes")
+	s.Ahead.Add(3 * 3600)
+	s.run("cy join --yes --no-wait " + link)
+	s.pull("ann", "cy")
+	s.run("ann room share team cy --last 1")
+	s.prints("1", "cy room read team --since 1h --jq length")
+}
+
+func TestReadShowsThePostsID(t *testing.T) {
+	s := newTeam(t)
+	s.form("1", "bob")
+	id := s.run("ann send team minutes --jq .post_id")
+	s.run("bob pull")
+	for _, name := range []string{"ann", "bob"} {
+		if shown := s.atTerminal(name + " read " + id[:8]); !strings.Contains(shown, id) {
+			t.Errorf("%s reads:\n%s", name, shown)
+		}
 	}
 }

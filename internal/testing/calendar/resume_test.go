@@ -81,7 +81,7 @@ func TestLapsedContactResumesAsSoonAsTheNoticeSays(t *testing.T) {
 				p.must(command)
 				a.Ahead.Add(pause)
 			}
-			a.wasTold("maintain you need not wait", 1)
+			a.wasTold("it resumes by itself as you both keep using ace", 1)
 			a.send(b, "back")
 			b.send(a, "welcome")
 		})

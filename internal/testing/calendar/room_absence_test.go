@@ -42,11 +42,11 @@ func TestWeeklyRunsLeaveOneEntryThatAges(t *testing.T) {
 func TestEveryPageNamesAllDaysFromWhichPostsMayCome(t *testing.T) {
 	t.Parallel()
 	eve := newWorld(t).team("ann", "eve")[1]
-	for _, d := range []int64{10, 16, 22, 28, 34, 40, 46, 60, 66, 70} {
+	for _, d := range []int64{10, 16, 22, 36, 40} {
 		eve.on(d, eve)
 	}
 	eve.post("one", "two")
-	both := "Posts from " + eve.date(0) + " to " + eve.date(10) + " and from " + eve.date(46) + " to " + eve.date(60) + " may still come"
+	both := "Posts from " + eve.date(0) + " to " + eve.date(10) + " and from " + eve.date(22) + " to " + eve.date(36) + " may still come"
 	wantCount(t, "the remark on the list of posts", eve.run("room", "read", "team").Err, both, 1)
 	wantCount(t, "the remark on the last entry", eve.run("room", "read", "team", "--all", "--limit", "1").Err, both, 1)
 	wantCount(t, "the remark on the whole timeline", eve.run("room", "read", "team", "--all").Err, "may still come", 0)

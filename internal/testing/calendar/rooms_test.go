@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -78,13 +79,40 @@ func (p *person) toolResults(calls ...string) (results []string) {
 	return results[1:]
 }
 
+// listenUntil starts a listener and calls meanwhile once it is ready. It stops the listener when that
+// has printed a text, and returns the output.
+func (p *person) listenUntil(text string, meanwhile func()) string {
+	ctx, stop := context.WithTimeout(p.T.Context(), 5*time.Minute)
+	defer stop()
+	said, errOut := io.Pipe()
+	o := p.IO("")
+	o.Out, o.Err = errOut, errOut
+	go func() {
+		cli.Run(ctx, []string{"--home", p.Dir + "/" + p.name, "listen"}, o)
+		errOut.Close()
+	}()
+	var all strings.Builder
+	meanwhile = sync.OnceFunc(meanwhile)
+	for lines := bufio.NewScanner(said); lines.Scan(); {
+		if fmt.Fprintln(&all, lines.Text()); strings.Contains(lines.Text(), text) {
+			stop()
+		} else if strings.Contains(lines.Text(), "listening") {
+			meanwhile()
+		}
+	}
+	if !strings.Contains(all.String(), text) {
+		p.T.Errorf("the listener has not printed %q:\n%s", text, &all)
+	}
+	return all.String()
+}
+
 // move restores a backup of the person on another machine, and returns that installation.
 func (p *person) move() *person {
 	passphrase, backup := p.Dir+"/passphrase", p.Dir+"/backup"
 	clitest.Must(p.T, os.WriteFile(passphrase, []byte("correct horse battery staple\n"), 0o600))
 	p.must("identity", "backup", "create", "-o", backup, "--include", "store", "--backup-passphrase-file", passphrase)
 	moved := &person{world: p.world, name: "new-" + p.name, id: p.id}
-	moved.must("identity", "backup", "restore", backup, "--backup-passphrase-file", passphrase)
+	moved.restoreOutput = moved.must("identity", "backup", "restore", backup, "--backup-passphrase-file", passphrase)
 	moved.must("publish")
 	return moved
 }
@@ -159,6 +187,18 @@ func TestAbsentMemberCostsOneRequestAnHour(t *testing.T) {
 	eve.has(texts[1:]...)
 }
 
+func TestPostsWaitAtTheRelayForAWeekAfterTheAuthorsLastRun(t *testing.T) {
+	t.Parallel()
+	members := newWorld(t).team("ann", "eve")
+	ann, eve := members[0], members[1]
+	ann.post("one", "two", "three")
+	for d := range int64(5) {
+		ann.on(1+d, ann)
+	}
+	eve.on(10, eve)
+	eve.has("one", "two", "three")
+}
+
 func TestPostNamesAbsentMembersInOneLine(t *testing.T) {
 	t.Parallel()
 	members := newWorld(t).team("ann", "bob", "eve")
@@ -208,22 +248,7 @@ func TestListenerNamesTheRoomOfAnAbsence(t *testing.T) {
 	t.Parallel()
 	eve := newWorld(t).team("ann", "eve")[1]
 	eve.on(20)
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	said, errOut := io.Pipe()
-	o := eve.IO("")
-	o.Out, o.Err = io.Discard, errOut
-	go func() {
-		cli.Run(ctx, []string{"--home", eve.Dir + "/eve", "listen"}, o)
-		errOut.Close()
-	}()
-	var all strings.Builder
-	for lines := bufio.NewScanner(said); lines.Scan(); {
-		if fmt.Fprintln(&all, lines.Text()); strings.Contains(lines.Text(), "You were away") {
-			stop()
-		}
-	}
-	wantCount(t, "the listener's output", all.String(), "team: You were away. Posts from ", 1)
+	wantCount(t, "the listener's output", eve.listenUntil("You were away", func() {}), "team: You were away. Posts from ", 1)
 }
 
 func TestReaderIsToldOfARestore(t *testing.T) {
@@ -240,7 +265,9 @@ func TestMoveNamesThePostsWithoutAReceipt(t *testing.T) {
 	t.Parallel()
 	members := newWorld(t).team("ann", "bob")
 	members[1].post("unconfirmed")
+	id := members[1].must("room", "read", "team", "--jq", ".[0].post_id")
 	moved := members[1].move()
+	wantCount(t, "the output of the restore", moved.restoreOutput, "outbox retry "+id[:8], 1)
 	moved.wasTold("had no receipt when your backup was made", 1)
 	moved.wasTold("expired", 0)
 }
@@ -291,6 +318,22 @@ func TestOldMachineWarnsWhenItOpensAPost(t *testing.T) {
 	old.wasTold(elsewhere, 1)
 }
 
+func TestListenerOnOldMachineWarns(t *testing.T) {
+	t.Parallel()
+	members := newWorld(t).team("ann", "bob")
+	ann, old := members[0], members[1]
+	old.listenUntil(elsewhere, func() {
+		old.move()
+		ann.post("hello")
+	})
+	old.has("hello")
+	old.listenUntil(elsewhere, func() {}) // also after a restart
+	const list = `{"name":"ace_inbox","arguments":{}}`
+	if results := old.toolResults(list, list); !strings.Contains(results[0], elsewhere) || strings.Contains(results[1], elsewhere) {
+		t.Errorf("the tool results are %s", results)
+	}
+}
+
 func TestRetrySendsAMessageThatCouldNotBeOpened(t *testing.T) {
 	ann, _, moved, id := lostOnOldMachine(t)
 	ann.must("outbox", "retry", id)
@@ -321,6 +364,25 @@ func TestBothInstallationsSayThatTheOtherIsInUse(t *testing.T) {
 	old.on(2, old, moved)
 	old.wasTold(elsewhere, 1)
 	moved.wasTold(elsewhere, 1)
+	old.on(4, old) // its last run
 	moved.must("publish", "--force")
 	wantCount(t, "the status after the choice", moved.must("status"), elsewhere, 0)
+}
+
+func TestWithdrawalThatTheOldMachineOpensReachesTheNewOne(t *testing.T) {
+	t.Parallel()
+	members := newWorld(t).team("ann", "bob")
+	ann, old := members[0], members[1]
+	id := ann.must("send", "team", "secret", "--jq", ".post_id")
+	ann.on(0, old, ann)
+	moved := old.move()
+	ann.on(0, moved, ann, moved, ann)
+	ann.on(2, old, ann)
+	ann.must("room", "withdraw", id)
+	ann.on(2, old, ann, old, ann)
+	moved.has("secret")
+	moved.must("status")
+	moved.must("publish", "--force")
+	ann.on(4, moved, ann, moved, ann, moved)
+	moved.has()
 }

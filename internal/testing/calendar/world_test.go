@@ -48,7 +48,9 @@ type person struct {
 	db      *store.Store // nil with a program
 	last    int64        // when the person last ran a command
 	keyEnds int64
-	told    string // everything on standard error
+	// restoreOutput is what the restore has printed, for an installation that move has made.
+	restoreOutput string
+	told          string // everything on standard error
 }
 
 func newWorld(t *testing.T) *world {

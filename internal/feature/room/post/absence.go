@@ -16,7 +16,7 @@ const (
 
 // mergeSeconds is the time between two absences below which they share an entry. A person who
 // runs ace about once a week would otherwise get a new one in most weeks.
-const mergeSeconds = 30 * 86400
+const mergeSeconds = 7 * 86400
 
 // Returned adds an absence to the timeline of each room that this identity is in. It sends
 // nothing, so a team that returns at once causes no extra traffic.
