@@ -11,7 +11,7 @@ need_image_tools() {
 
 check_release() {
   need_image_tools
-  .ci/dist-check
+  GOGC=off GOMEMLIMIT=2GiB .ci/dist-check # most of its time goes into compiling nfpm
 }
 
 # acme_tests runs Pebble and its DNS server on loopback. No request leaves the machine.

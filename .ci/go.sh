@@ -1,6 +1,5 @@
 # The steps that use only the Go toolchain.
 
-STATICCHECK=v0.8.2
 FUZZ_SECONDS=${FUZZ_SECONDS:-1}
 MODULES=(. bench/peers .ci/image .ci/crosscheck)
 
@@ -21,13 +20,26 @@ check_format() {
 
 check_modules() {
   local module
-  for module in "${MODULES[@]}"; do go mod tidy -C "$module" -diff; done
+  for module in "${MODULES[@]}" .ci/lint; do go mod tidy -C "$module" -diff; done
   go mod verify
 }
 
-run_staticcheck() {
-  GOBIN=$WORK/bin go install "honnef.co/go/tools/cmd/staticcheck@$STATICCHECK"
-  lint "$WORK/bin/staticcheck"
+# run_linters runs the analyzers of go vet and of staticcheck in one process.
+run_linters() {
+  go build -C .ci/lint -ldflags='-s -w' -o "$WORK/bin/lint" .
+  check_vet_list
+  lint env GOGC=off GOMEMLIMIT=3GiB "$WORK/bin/lint"
+}
+
+# check_vet_list fails if the toolchain's go vet has an analyzer that .ci/lint lacks.
+check_vet_list() {
+  local ours names name
+  ours=$("$WORK/bin/lint" -list-checks)
+  names=$(go tool vet help | awk '/^Registered analyzers/ { list = 1; next } /^[^ ]/ { list = 0 } list { print $1 }')
+  [ -n "$names" ] || fail 'go tool vet help lists no analyzers'
+  for name in $names; do
+    grep -q "^$name " <<<"$ours" || fail "go vet has the analyzer $name: add it to .ci/lint/main.go"
+  done
 }
 
 # lint COMMAND... runs a linter on the code and tests of every module.
@@ -73,9 +85,41 @@ cross_build() { GOOS=${1%/*} GOARCH=${1#*/} go build -o "$WORK/cross/ace" ./cmd/
 # full_round ARGUMENT... is go test with the full sizes; see internal/testing/testsize.
 full_round() { ACE_TEST_FULL=1 record_failures go test -vet=off -timeout 15m "$@"; }
 
-# all_full_rounds is the README's go test ./... with the full sizes. The simulated worlds
-# have their own step. The crash tests take longest, so they start first.
-all_full_rounds() { full_round -skip '^TestSim$' ./internal/testing/crash ./...; }
+# all_full_rounds [TEST...] is the README's go test ./... with the full sizes, except for the
+# named tests. The simulated worlds have their own step. The crash tests take longest, so
+# they start first.
+all_full_rounds() {
+  local omitted=(TestSim "$@") IFS='|'
+  full_round -skip "^(${omitted[*]})\$" ./internal/testing/crash ./...
+}
+
+# full_rounds_before_race omits the tests that the race group would only repeat.
+full_rounds_before_race() {
+  local repeated=()
+  if have "$(go env CC)"; then mapfile -t repeated < <(same_under_race); fi
+  printf '%d tests run only under the race detector\n' ${#repeated[@]}
+  all_full_rounds "${repeated[@]}"
+}
+
+# same_under_race lists the tests of RACE_PACKAGES that depend neither on the round nor on
+# -short. It lists no test of a package whose helpers depend on them, and no name that such
+# a test or another package also uses.
+same_under_race() {
+  local files
+  mapfile -t files < <(go list -f '{{range .TestGoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}' ./... | grep .)
+  RACED=$(go list -f '{{.Dir}}' "${RACE_PACKAGES[@]}") awk '
+    BEGIN { split(ENVIRON["RACED"], list, "\n"); for (i in list) raced[list[i]] = 1 }
+    FNR == 1 { dir = FILENAME; sub(/\/[^\/]*$/, "", dir); name = "" }
+    /^(func|var) / { name = $2; sub(/\(.*/, "", name) }
+    /^func Test.*testing\.T\)/ { names[++n] = name; dirs[n] = dir }
+    /testsize\.(Full|Long|Nightly|Pick|Quick|Rounds)[[(]|testing\.Short\(|^\/\/go:build.*race/ {
+      if (name ~ /^(Test|Benchmark|Fuzz)/) needed[name] = 1; else delete raced[dir]
+    }
+    END {
+      for (i = 1; i <= n; i++) if (!(dirs[i] in raced)) needed[names[i]] = 1
+      for (i = 1; i <= n; i++) if (!(names[i] in needed)) print names[i]
+    }' "${files[@]}"
+}
 
 # Some packages are compiled without the race detector, to save time:
 # - SQLite uses no Go memory, and instrumenting it makes it five times slower. The
