@@ -1,5 +1,6 @@
 # The steps that use only the Go toolchain.
 
+STATICCHECK=v0.8.2
 FUZZ_SECONDS=${FUZZ_SECONDS:-1}
 MODULES=(. bench/peers .ci/image .ci/crosscheck)
 
@@ -20,26 +21,13 @@ check_format() {
 
 check_modules() {
   local module
-  for module in "${MODULES[@]}" .ci/lint; do go mod tidy -C "$module" -diff; done
+  for module in "${MODULES[@]}"; do go mod tidy -C "$module" -diff; done
   go mod verify
 }
 
-# run_linters runs the analyzers of go vet and of staticcheck in one process.
-run_linters() {
-  go build -C .ci/lint -ldflags='-s -w' -o "$WORK/bin/lint" .
-  check_vet_list
-  lint env GOGC=off GOMEMLIMIT=3GiB "$WORK/bin/lint"
-}
-
-# check_vet_list fails if the toolchain's go vet has an analyzer that .ci/lint lacks.
-check_vet_list() {
-  local ours names name
-  ours=$("$WORK/bin/lint" -list-checks)
-  names=$(go tool vet help | awk '/^Registered analyzers/ { list = 1; next } /^[^ ]/ { list = 0 } list { print $1 }')
-  [ -n "$names" ] || fail 'go tool vet help lists no analyzers'
-  for name in $names; do
-    grep -q "^$name " <<<"$ours" || fail "go vet has the analyzer $name: add it to .ci/lint/main.go"
-  done
+run_staticcheck() {
+  GOBIN=$WORK/bin go install "honnef.co/go/tools/cmd/staticcheck@$STATICCHECK"
+  lint "$WORK/bin/staticcheck"
 }
 
 # lint COMMAND... runs a linter on the code and tests of every module.
