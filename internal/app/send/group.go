@@ -1,6 +1,7 @@
 package send
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -11,8 +12,10 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/base/stack"
 )
 
@@ -61,9 +64,19 @@ func (s *Sender) groupOfMany(files fileSender) *group {
 		if cause == "" {
 			failing.Delete(peer)
 		} else if _, known := failing.Swap(peer, true); !known && ctx.Err() == nil {
-			s.app.Warn("messages to %s are not relayed yet: %s; see ace why %[1]s", peer, cause)
+			name := s.nameOf(ctx, peer)
+			s.app.Warn("messages to %s are not relayed yet: %s; see ace why %s", name, strings.TrimPrefix(cause, name+": "), view.ShellQuote(name))
 		}
 	}}
+}
+
+// nameOf returns the local name of a peer, or its ACE ID if the store has none or fails.
+func (s *Sender) nameOf(ctx context.Context, peer string) (name string) {
+	_ = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
+		name, err = tx.Name(peer)
+		return err
+	})
+	return cmp.Or(name, peer)
 }
 
 // maintain runs the upkeep that is due, and checks the keys once a message is queued. The

@@ -386,3 +386,13 @@ func TestWithdrawalThatTheOldMachineOpensReachesTheNewOne(t *testing.T) {
 	ann.on(4, moved, ann, moved, ann, moved)
 	moved.has()
 }
+
+func TestFileForAnAbsentMemberNamesThatMember(t *testing.T) {
+	t.Parallel()
+	ann := newWorld(t).team("ann", "bob")[0]
+	path := ann.Dir + "/report"
+	clitest.Must(t, os.WriteFile(path, []byte("figures"), 0o600))
+	ann.on(8, ann)
+	ann.must("send", "team", "--file", path)
+	ann.wasTold("see ace why team/bob", 1)
+}
