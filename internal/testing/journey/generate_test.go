@@ -73,13 +73,13 @@ func (s *site) replay(t *testing.T, steps []step) (done []step, violations []vio
 
 // shrink removes steps as long as a violation of the same kind remains, in at most budget replays.
 // The order of goroutines differs between replays, so it repeats the last pass until that removes nothing.
-func (s *site) shrink(t *testing.T, steps []step, v violation, budget int) ([]step, violation) {
+func shrink(replay func([]step) ([]step, []violation), steps []step, v violation, budget int) ([]step, violation) {
 	for size, removed := (len(steps)+1)/2, true; budget > 0 && (removed || size > 0); size /= 2 {
 		size, removed = max(size, 1), false
 		for end := len(steps); end > 0 && budget > 0; end -= size {
 			budget--
 			start := max(0, end-size)
-			done, violations := s.replay(t, slices.Concat(steps[:start], steps[end:]))
+			done, violations := replay(slices.Concat(steps[:start], steps[end:]))
 			if i := slices.IndexFunc(violations, func(found violation) bool { return found.kind() == v.kind() }); i >= 0 {
 				steps, v, removed = done, violations[i], true
 				end = min(end, len(steps)+size)
@@ -87,4 +87,30 @@ func (s *site) shrink(t *testing.T, steps []step, v violation, budget int) ([]st
 		}
 	}
 	return steps, v
+}
+
+func TestShrinkingKeepsOnlyTheStepsOfAViolation(t *testing.T) {
+	all := allActions()[:36]
+	needed, fault := []*action{all[3], all[4], all[29]}, violation{promise: "arrival", rule: "needs three steps"}
+	var steps []step
+	for _, a := range all {
+		steps = append(steps, step{action: a})
+	}
+	replays := 0
+	replay := func(steps []step) ([]step, []violation) {
+		replays++
+		for _, a := range needed {
+			if !slices.ContainsFunc(steps, func(s step) bool { return s.action == a }) {
+				return steps, []violation{{promise: "arrival", rule: "is of another kind"}}
+			}
+		}
+		return steps, []violation{fault}
+	}
+	if short, v := shrink(replay, steps, fault, 150); len(short) != len(needed) || v != fault {
+		t.Errorf("%v after %d replays of:\n%s", v, replays, formatSteps(short))
+	}
+	replays = 0
+	if shrink(replay, steps, fault, 5); replays != 5 {
+		t.Errorf("%d replays with a budget of 5", replays)
+	}
 }

@@ -56,7 +56,7 @@ func TestJourneys(t *testing.T) {
 				t.Error(v)
 				continue
 			}
-			short, v := s.shrink(t, steps, v, *maxShrinks)
+			short, v := shrink(func(steps []step) ([]step, []violation) { return s.replay(t, steps) }, steps, v, *maxShrinks)
 			t.Errorf("%v\nTo repeat it, save these steps in testdata/NAME.journey:\n%s", v, formatSteps(short))
 		}
 	})
