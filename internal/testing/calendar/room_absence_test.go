@@ -1,6 +1,7 @@
 package calendar_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -90,5 +91,30 @@ func TestToolSearchListsSharedPosts(t *testing.T) {
 	}
 	if !strings.Contains(results[1], "do not fit: 1;") {
 		t.Errorf("the short page is %s", results[1])
+	}
+}
+
+func TestNewLinkBringsThePostsOfANewcomerWhoLeftBeforeTheAnswer(t *testing.T) {
+	t.Parallel()
+	for _, away := range []int64{14, 33} {
+		t.Run(fmt.Sprint(away), func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			ann, dan := w.team("ann", "bob")[0], w.add("dan", false)
+			join := func() {
+				dan.must("join", ann.must("room", "invite", "team", "--people", "1", "--no-wait", "--jq", ".link"), "--no-wait")
+				ann.must("pull")
+			}
+			join()
+			ann.post("welcome")
+			for d := int64(6); d < away; d += 6 {
+				ann.on(d, ann)
+			}
+			ann.on(away, dan)
+			dan.wasTold("Ask its owner for a new link", 1)
+			join()
+			ann.on(away, dan, ann, dan, ann, dan)
+			dan.has("welcome")
+		})
 	}
 }

@@ -169,11 +169,16 @@ func (w *world) checkMembersAgree() {
 	}
 }
 
-// hasLostRoom reports whether the person has restored a backup from before entering a room, was
-// warned, and is not left waiting for its owner. Only a new link repairs that.
+// hasLostRoom reports whether the person lacks a room for a cause that only a new link repairs, was
+// warned, and is not left waiting for its owner. The causes are a backup from before the join, and
+// an absence that has begun before the owner's answer was fetched and has outlasted the permit.
 func (p *person) hasLostRoom(room string) bool {
-	return room != "" && p.w.happened(0, p, restore) && p.showRoom(room).ID == "" && p.wasTold(0, mayBeMissing, "status") &&
-		!strings.Contains(p.run("status").out, "waiting for its owner")
+	if room == "" || !p.w.happened(0, p, restore, absence) || p.showRoom(room).ID != "" {
+		return false
+	}
+	warned := p.w.happened(0, p, restore) && p.wasTold(0, mayBeMissing, "status") ||
+		p.w.happened(0, p, absence) && p.w.now()-p.w.site.readyAt > 30*day && p.wasTold(0, needsNewLink)
+	return warned && !strings.Contains(p.run("status").out, "waiting for its owner")
 }
 
 func (w *world) endedContactWith(p *person) bool {

@@ -9,6 +9,7 @@ import (
 var (
 	mayBeMissing  = regexp.MustCompile(`(?i)may (be missing|still (come|arrive)|have expired)`)
 	mayBeBack     = regexp.MustCompile(`withdrawn.* may be back`)
+	needsNewLink  = regexp.MustCompile(`You have not joined .* Ask its owner for a new link`)
 	usedElsewhere = regexp.MustCompile(`(?i)(in use|used|published).* (another|other) (machine|installation)|(another|other) (machine|installation).* (uses|published)`)
 )
 
