@@ -72,7 +72,7 @@ func (p *person) compareViews(room string) {
 	after := p.timeline(room)
 	for name, row := range rows {
 		if count := newCount(row); row != "" && count != unread && unread >= 0 && len(before) == len(after) {
-			p.w.report("agreement", name+" has another unread count", "%s: ace room list has %d, but it has %d", p, unread, count)
+			p.w.report("agreement", name+" has another unread count", "%s: the commands have %d in the inbox, but it has %d", p, unread, count)
 		}
 	}
 	for _, m := range p.w.messages {
@@ -110,7 +110,8 @@ func newCount(row string) (count int) {
 	return count
 }
 
-// compareCounts compares the commands' counts. It returns the room's unread posts, or -1 if that changes meanwhile.
+// compareCounts compares the commands' counts. It returns the room's unread posts in the inbox, or
+// -1 if that changes meanwhile.
 func (p *person) compareCounts(room string) int {
 	listed, unhandled := query[[]roomCount](p, "room", "list"), query[[]json.RawMessage](p, "inbox", "list", "--unread", "--in", "all", "--limit", "0")
 	status := query[struct {
@@ -128,10 +129,13 @@ func (p *person) compareCounts(room string) int {
 	if again := query[[]json.RawMessage](p, "inbox", "list", "--unread", "--in", "all", "--limit", "0"); len(again) == len(unhandled) && status.Unread != len(unhandled) {
 		p.w.report("agreement", "the counts of unhandled messages differ", "%s: status has %d, and inbox list %d", p, status.Unread, len(unhandled))
 	}
-	if i := slices.IndexFunc(listed, func(r roomCount) bool { return r.Name == room }); i >= 0 {
-		return listed[i].Unread
+	i := slices.IndexFunc(listed, func(r roomCount) bool { return r.Name == room })
+	if i < 0 {
+		return -1
 	}
-	return -1
+	// A room's count includes the archive, but a list of conversations shows one folder.
+	archived := slices.DeleteFunc(query[[]entry](p, "search", "is:unread", "in:archive"), func(e entry) bool { return e.Room != room })
+	return listed[i].Unread - len(archived)
 }
 
 var membersDiffer = regexp.MustCompile(`(?i)may be out of date|list.* differ|warning:`)
