@@ -1,7 +1,10 @@
 package store
 
 // The counters of [Tx.OtherInstallation] and [Tx.TakeInstallationChange].
-const otherInstallation, installationChange = "other_installation", "installation_change"
+const (
+	otherInstallation  = "other_installation"
+	installationChange = "installation_change"
+)
 
 // OtherInstallation returns the issuedAt of the last descriptor of this identity that a relay
 // has served and that this store has not published, or 0.

@@ -56,9 +56,11 @@ func (p *Publication) noteOtherInstallation(tx *store.Tx, served []wire.Value) e
 }
 
 // FindOtherInstallation asks the relays for a descriptor that another installation has published,
-// and records it. It ignores a relay that fails. Codes: storage_failed, lock_busy.
+// and records it. It skips a relay that has just been unresponsive, and ignores one that fails.
+// Codes: storage_failed, lock_busy.
 func (s *Service) FindOtherInstallation(ctx context.Context, now int64) error {
-	relays := s.askedRelays()
+	failing := s.FailingRelays(ctx, now) // each wait for one would delay a pull
+	relays := slices.DeleteFunc(slices.Clone(s.askedRelays()), func(relay string) bool { return failing[relay] != 0 })
 	served := make([]wire.Value, len(relays))
 	s.AtRelays(ctx, relays, func(ctx context.Context, relay string, _ func()) (err error) {
 		served[slices.Index(relays, relay)], err = s.client.Descriptor(ctx, relay, s.aceID())
