@@ -108,7 +108,12 @@ func (r restoredResult) Render(p *view.Page) {
 	}
 	if len(r.Stopped) > 0 {
 		sentence(p, "the backup has %s without a receipt, which ace does not send again by itself, because you may have withdrawn some since; to see them: %s",
-			view.Count(r.count, "sent message"), r.list)
+			view.Count(r.count, "outgoing message"), r.list)
+		if !p.TTY { // a person knows neither the IDs of copies nor ACE IDs
+			for _, m := range r.Stopped {
+				p.Line("  %s to %s", m.MessageID, view.ShortID(m.To))
+			}
+		}
 		sentence(p, "to send the texts among them again, which nobody then sees twice (anything else needs a new message):")
 		p.Line("  %s", r.retry)
 	}
