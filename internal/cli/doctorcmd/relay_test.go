@@ -18,7 +18,8 @@ func TestDoctorChecksPublishedDocuments(t *testing.T) {
 	down := testnet.RefusingURL(t)
 	runScenarios(t, true, []scenario{
 		{name: "ended", code: "descriptor", severity: severityProblem, cause: func(s *clitest.Stage) { s.Ahead.Store(8 * clitest.Day) }},
-		{name: "ending", code: "descriptor", severity: severityWarning, cause: func(s *clitest.Stage) { s.Ahead.Store(4 * clitest.Day) }},
+		{name: "idle", code: "descriptor", severity: severityNotice, cause: func(s *clitest.Stage) { s.Ahead.Store(4 * clitest.Day) }},
+		{name: "ending", code: "descriptor", severity: severityWarning, cause: func(s *clitest.Stage) { s.Ahead.Store(6*clitest.Day + 3600) }},
 		{name: "of an earlier key", code: "descriptor", severity: severityProblem, cause: func(s *clitest.Stage) { s.Must("identity", "delegate", "--no-publish") }},
 		{name: "never", code: "descriptor", severity: severityWarning, cause: func(s *clitest.Stage) { clitest.Must(s.T, os.Remove(s.At("store.db"))) }},
 		{name: "withdrawn", code: "withdrawn", severity: severityNotice, cause: func(s *clitest.Stage) { s.Must("unpublish", "--yes") }},

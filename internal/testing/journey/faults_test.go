@@ -40,10 +40,12 @@ func faultActions() [][]*action {
 				c.who.old = old
 			}
 		}},
-		{line: "{who}$ ace room read team && ace pull  # on the old laptop", weight: 5, cause: oldLaptop, when: func(c call) bool { return c.who.old != nil }, run: func(c call) {
+		{line: "{who}$ ace room read team && ace pull  # on the old laptop", weight: 5, when: func(c call) bool { return c.who.old != nil }, run: func(c call) {
 			p := c.who
 			p.machine, p.old = p.old, p.machine
-			c.typeLine()
+			if c.typeLine() { // otherwise it has not reached its relay, and has taken nothing
+				c.w.note(oldLaptop, p, nil)
+			}
 			p.machine, p.old = p.old, p.machine
 		}},
 	}, {
