@@ -21,8 +21,13 @@ func (e *Endpoint) findOtherInstallation(ctx context.Context) {
 	_ = e.presence.FindOtherInstallation(ctx, e.config.Clock())
 }
 
-// noteFetched makes a listener search for another installation.
-func (e *Endpoint) noteFetched() {
+// noteFetched makes a listener search for another installation. It searches in the background,
+// unless Config.PeersAtOnce asks for one request at a time.
+func (e *Endpoint) noteFetched(ctx context.Context) {
+	if e.config.PeersAtOnce == 1 {
+		e.findOtherInstallation(ctx)
+		return
+	}
 	select {
 	case e.fetched <- struct{}{}:
 	default:

@@ -64,8 +64,8 @@ func (e *Endpoint) observer(on func(Event)) inboxloop.Observer {
 	}
 	return inboxloop.Observer{
 		Result: func(ctx context.Context, r delivery.Result) {
-			e.noteFetched()
 			e.emit(ctx, r, on)
+			e.noteFetched(ctx)
 		},
 		Connected:  e.routeMayWork,
 		Connection: func(c inboxloop.Connection) { report(Event{Kind: EventConnection, Connection: (*ConnectionEvent)(&c)}) },
