@@ -134,6 +134,7 @@ type Endpoint struct {
 
 	pairingChanged chan struct{} // see [Endpoint.followReceived]
 	fetched        chan struct{} // see [Endpoint.watchInstallations]
+	searchedAt     atomic.Int64  // see [Endpoint.noteFetched]
 
 	storeRecreated bool
 

@@ -21,11 +21,15 @@ func (e *Endpoint) findOtherInstallation(ctx context.Context) {
 	_ = e.presence.FindOtherInstallation(ctx, e.config.Clock())
 }
 
-// noteFetched makes a listener search for another installation. It searches in the background,
-// unless Config.PeersAtOnce asks for one request at a time.
+// noteFetched makes a listener search for another installation. It searches in the background.
+// If Config.PeersAtOnce asks for one request at a time, it searches at once or leaves the search
+// to the next fetch or upkeep.
 func (e *Endpoint) noteFetched(ctx context.Context) {
 	if e.config.PeersAtOnce == 1 {
-		e.findOtherInstallation(ctx)
+		if now := e.config.Clock(); now-e.searchedAt.Load() >= installationSeconds {
+			e.searchedAt.Store(now)
+			e.findOtherInstallation(ctx)
+		}
 		return
 	}
 	select {

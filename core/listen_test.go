@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/ace-toolkit/ace/core"
@@ -130,6 +131,36 @@ func TestListenReportsRefetchedPackets(t *testing.T) {
 				t.Errorf("%+v, %v", told, err)
 			}
 		})
+	}
+}
+
+func TestSequentialListenerSearchesForAnotherInstallationOnceAMinute(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t)
+	r.stand()
+	alice, bob := newAgent(t, r, open()), newAgent(t, r, closed())
+	befriend(bob, alice)
+	for range 3 {
+		bob.send(alice, "hello")
+	}
+	var searches atomic.Int64
+	alice.reopen(func(c *core.Config) {
+		c.PeersAtOnce, c.Transport = 1, intercepted(func(q *http.Request) error {
+			if q.URL.Path == "/v1/descriptor/"+c.Identity.ACEID() {
+				searches.Add(1)
+			}
+			return nil
+		})
+	})
+	listening, stop := context.WithCancel(t.Context())
+	defer stop()
+	err := alice.Listen(listening, func(e core.Event) {
+		if e.Kind == core.EventConnection {
+			stop()
+		}
+	})
+	if err != nil || searches.Load() != 1 {
+		t.Errorf("%d searches for three messages, %v", searches.Load(), err)
 	}
 }
 
