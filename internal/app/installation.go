@@ -32,25 +32,25 @@ func (s *Session) otherPublishedAt(ctx context.Context) (at int64) {
 	return at
 }
 
-// warnOfOtherInstallation warns once for each publication of another installation, and reports
-// whether it has warned.
-func (s *Session) warnOfOtherInstallation(ctx context.Context) bool {
+// warnOfOtherInstallation warns once for each publication of another installation.
+func (s *Session) warnOfOtherInstallation(ctx context.Context) {
 	if at := s.otherPublishedAt(ctx); s.warnedOfOther.Swap(at) == at {
-		return false
+		return
 	}
-	warning := s.OtherInstallation(ctx)
-	if warning != "" {
+	if warning := s.OtherInstallation(ctx); warning != "" {
 		s.app.Warn("%s", warning)
 	}
-	return warning != ""
 }
 
 // reportOtherInstallation also notifies the owner, because nobody reads the output of a service.
 func (r *runner) reportOtherInstallation(ctx context.Context) {
 	s := r.session
-	if s.warnOfOtherInstallation(ctx) {
-		_ = s.Endpoint().Store().Update(ctx, func(tx *store.Tx) error { // receiving reports a failing store
-			return notify.Owner(tx, "Your identity is in use on two machines, and each message reaches only one of them. See ace status.", s.Now())
-		})
+	if at := s.otherPublishedAt(ctx); at != r.notifiedOfOther {
+		if r.notifiedOfOther = at; s.OtherInstallation(ctx) != "" {
+			_ = s.Endpoint().Store().Update(ctx, func(tx *store.Tx) error { // receiving reports a failing store
+				return notify.Owner(tx, "Your identity is in use on two machines, and each message reaches only one of them. See ace status.", s.Now())
+			})
+		}
 	}
+	s.warnOfOtherInstallation(ctx)
 }

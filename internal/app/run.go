@@ -95,6 +95,8 @@ type runner struct {
 	role    *receiver.Role
 	chains  map[string]int64 // the length at which each peer's reply chain was last reported
 	hadRole bool             // this listener has received; only the receiving goroutine uses it
+
+	notifiedOfOther int64 // the publication of another installation that was last reported to the owner
 }
 
 // Run receives messages, retries the Outbox and does upkeep until ctx is cancelled

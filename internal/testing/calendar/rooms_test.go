@@ -11,8 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/internal/cli"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/feature/notify"
 )
 
 // team returns the members of the room "team", who know each other only through it. The first
@@ -104,6 +107,18 @@ func (p *person) listenUntil(text string, meanwhile func()) string {
 		p.T.Errorf("the listener has not printed %q:\n%s", text, &all)
 	}
 	return all.String()
+}
+
+// ownerNotices returns the lines that ace announces on the desktop and through notify.url.
+func (p *person) ownerNotices() (notices []store.News) {
+	db, err := store.Open(p.T.Context(), p.Dir+"/"+p.name+"/identities/"+p.name+"/store.db", suite.NewSeed()) // no content is read
+	clitest.Must(p.T, err)
+	defer db.Close()
+	clitest.Must(p.T, db.View(p.T.Context(), func(tx *store.Tx) (err error) {
+		notices, err = tx.News(store.NewsFilter{Kinds: []store.NewsKind{notify.Kind}})
+		return err
+	}))
+	return notices
 }
 
 // move restores a backup of the person on another machine, and returns that installation.
@@ -327,6 +342,9 @@ func TestListenerOnOldMachineWarns(t *testing.T) {
 		ann.post("hello")
 	})
 	old.has("hello")
+	if notices := old.ownerNotices(); len(notices) != 1 || !strings.Contains(notices[0].Code, "in use on two machines") {
+		t.Errorf("the owner's notices are %+v", notices)
+	}
 	old.listenUntil(elsewhere, func() {}) // also after a restart
 	const list = `{"name":"ace_inbox","arguments":{}}`
 	if results := old.toolResults(list, list); !strings.Contains(results[0], elsewhere) || strings.Contains(results[1], elsewhere) {
