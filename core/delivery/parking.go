@@ -22,9 +22,9 @@ import (
 
 const (
 	silenceSeconds = 3600
-	// heldSeconds is how long a parked copy needs no new packet. Any run may be the last one before
+	// freshSeconds is how long a parked copy needs no new packet. Any run may be the last one before
 	// the peer's descriptor expires, and the packets of that run must outlast most of a further week.
-	heldSeconds = 86400
+	freshSeconds = 86400
 	// unknownSeconds is how long the copies for a peer share a lookup that found no descriptor.
 	unknownSeconds = 60
 )
@@ -49,13 +49,13 @@ func (n *Node) park(tx *store.Tx, a *attempt, e *store.OutboxEntry) error {
 	switch {
 	case a.isRelayed() && peer.Probe == "" && silent:
 		peer.Probe = e.MessageID
-		oldest, err := tx.ParkRelayedCopies(peer, max(peer.ResumedAt, a.now-heldSeconds), a.now)
+		oldest, err := tx.ParkRelayedCopies(peer, max(peer.ResumedAt, a.now-freshSeconds), a.now)
 		if err != nil {
 			return err
 		}
-		peer.HeldUntil = oldest + heldSeconds
+		peer.FreshUntil = oldest + freshSeconds
 		return tx.SetAbsentPeer(peer)
-	case a.isRelayed() && peer.Probe != "" && a.now >= peer.HeldUntil:
+	case a.isRelayed() && peer.Probe != "" && a.now >= peer.FreshUntil:
 		return n.resume(tx, peer, a.now)
 	case a.isRelayed() && peer.Probe != "" && peer.Probe != e.MessageID:
 		e.NextAttemptAt = store.Parked
@@ -87,7 +87,7 @@ func parkUnsent(tx *store.Tx, peer store.AbsentPeer, e *store.OutboxEntry, start
 	if err != nil || wasProbe && others == 0 {
 		return err
 	}
-	peer.HeldUntil = 0
+	peer.FreshUntil = 0
 	return tx.SetAbsentPeer(peer)
 }
 

@@ -103,7 +103,7 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 		if err := tx.PruneDeleted(now - deletedRetention); err != nil {
 			return err
 		}
-		if err := tx.PruneAbsentPeers(now - heldSeconds); err != nil {
+		if err := tx.PruneAbsentPeers(now - freshSeconds); err != nil {
 			return err
 		}
 		if err := tx.PrunePairings(now - pairingRetention); err != nil {

@@ -12,22 +12,22 @@ const isTextCopy = "+type = 'ace:text:1' AND EXISTS (SELECT 1 FROM room_copy WHE
 
 // AbsentPeer is the state of the copies of posts that wait for a peer.
 type AbsentPeer struct {
-	Peer      string
-	Probe     string // the copy that stays on the retry schedule; "" if the peer is not absent
-	HeldUntil int64  // until then, a relay has a recent packet of every parked copy
-	ResumedAt int64  // when the last absence ended, or 0
+	Peer       string
+	Probe      string // the copy that stays on the retry schedule; "" if the peer is not absent
+	FreshUntil int64  // until then, a relay has a recent packet of every parked copy
+	ResumedAt  int64  // when the last absence ended, or 0
 }
 
 // AbsentPeer returns the state of a peer, which is zero apart from Peer if none is stored.
 func (tx *Tx) AbsentPeer(peer string) (a AbsentPeer, err error) {
 	a.Peer = peer
-	_, err = tx.get("SELECT probe, held_until, resumed_at FROM absent_peer WHERE peer = ?", []any{peer}, &a.Probe, &a.HeldUntil, &a.ResumedAt)
+	_, err = tx.get("SELECT probe, held_until, resumed_at FROM absent_peer WHERE peer = ?", []any{peer}, &a.Probe, &a.FreshUntil, &a.ResumedAt)
 	return a, err
 }
 
 // SetAbsentPeer stores the state of a peer.
 func (tx *Tx) SetAbsentPeer(a AbsentPeer) error {
-	return tx.run("INSERT OR REPLACE INTO absent_peer VALUES (?, ?, ?, ?)", a.Peer, a.Probe, a.HeldUntil, a.ResumedAt)
+	return tx.run("INSERT OR REPLACE INTO absent_peer VALUES (?, ?, ?, ?)", a.Peer, a.Probe, a.FreshUntil, a.ResumedAt)
 }
 
 // PeersWithoutProbe returns the absent peers whose probe is no longer pending.
