@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/send"
@@ -71,6 +72,18 @@ func TestRoomConversation(t *testing.T) {
 	if got := cat.pull(); len(got) > 0 {
 		t.Errorf("cat has received %v", got)
 	}
+}
+
+func TestRoomWarnsOfAnAbsence(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.join("alice"), w.join("bob")
+	bob.post(alice.team(bob), "Friday?")
+	check(alice.Endpoint().Store().Update(w.ctx, func(tx *store.Tx) error {
+		_, err := tx.SetOnline(epoch.AddDate(0, 0, -14).Unix())
+		return err
+	}))
+	w.openAlice().resize(100, 24).see("team/bob: Friday?", "You were away.")
 }
 
 func TestRoomShowsAnAnswerAfterItsQuestion(t *testing.T) {
