@@ -176,8 +176,13 @@ func Fixed(values ...string) func(*Invocation) []Offered {
 	}
 }
 
-// CompleteOption offers values for an option of a command.
+// CompleteOption offers values for an option of a command, if this run is a completion. Cobra
+// keeps the function in a global map, so a process that runs many commands would keep the
+// memory of each.
 func (a *Invocation) CompleteOption(c *cobra.Command, option string, values func(*Invocation) []Offered) {
+	if !slices.Contains(a.Args, cobra.ShellCompRequestCmd) && !slices.Contains(a.Args, cobra.ShellCompNoDescRequestCmd) {
+		return
+	}
 	// The option was added just before, so registering cannot fail.
 	_ = c.RegisterFlagCompletionFunc(option, a.Complete(-1, values))
 }

@@ -56,7 +56,7 @@ that runs under your account.`,
 	o.AddTo(c.Flags(), audience)
 	c.Flags().IntVar(&people, "invite", 0, "also make a link for `N` people")
 	c.Flags().StringVar(&membersOf, "members-of", "", "invite the members of the room `OLD`")
-	_ = c.RegisterFlagCompletionFunc("members-of", a.Complete(-1, roomValues)) // the flag exists
+	a.CompleteOption(c, "members-of", roomValues)
 	command.NoEnv(c.Flags(), "invite")
 	command.NoEnv(c.Flags(), "members-of")
 	return a.Leaf(c, 1, 1, []any{view.RoomResult{}, view.PairingResult{}}, func(ctx context.Context, args []string) error {
