@@ -43,7 +43,8 @@ func faultActions() [][]*action {
 		{line: "{who}$ ace room read team && ace pull  # on the old laptop", weight: 5, when: func(c call) bool { return c.who.old != nil }, run: func(c call) {
 			p := c.who
 			p.machine, p.old = p.old, p.machine
-			if c.typeLine() { // otherwise it has not reached its relay, and has taken nothing
+			before := p.acknowledgements.Load()
+			if c.typeLine(); p.acknowledgements.Load() > before { // otherwise it has taken nothing
 				c.w.note(oldLaptop, p, nil)
 			}
 			p.machine, p.old = p.old, p.machine

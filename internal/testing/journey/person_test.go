@@ -34,6 +34,8 @@ type person struct {
 	seats    map[string]*seat
 	isPaired bool
 	heard    []output // what ace has printed for the person
+
+	acknowledgements atomic.Int64 // the requests that have deleted packets for the person at a relay
 }
 
 // machine is a home folder with a clock, and what the model knows of that installation.
@@ -60,6 +62,13 @@ func newPerson(w *world, name string) *person {
 }
 
 func (p *person) String() string { return p.name }
+
+// noteAcknowledgement does nothing for nil, because the people have no ID while the team is prepared.
+func (p *person) noteAcknowledgement() {
+	if p != nil {
+		p.acknowledgements.Add(1)
+	}
+}
 
 func (w *world) newMachine(name string) *machine {
 	m := &machine{home: filepath.Join(w.site.workDir(), name), quarantines: map[*person]int{}, agentSince: map[string]int{}}

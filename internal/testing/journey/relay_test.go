@@ -84,6 +84,9 @@ func (r *relay) set(change func()) {
 func (r *relay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	w.Header().Set("Date", time.Unix(r.w.now(), 0).UTC().Format(http.TimeFormat))
 	path := request.URL.Path
+	if path == "/v1/inbox/ack" {
+		r.w.person(request.Header.Get("X-Ace-Id")).noteAcknowledgement()
+	}
 	var recorded bool
 	r.set(func() {
 		recorded = strings.HasPrefix(path, "/v1/descriptor/") || path == "/v1/inbox" && r.tamper != nil
