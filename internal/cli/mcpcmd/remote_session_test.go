@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/mcp"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // sessionHook returns a function that runs Claude Code's waiting hook in a session, in one home.
@@ -26,6 +27,7 @@ func sessionHook(t *testing.T, url, token string) func(session string) (output s
 }
 
 func TestNextRemoteSessionIsWokenAgain(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
 	url, _ := startAPI(p)

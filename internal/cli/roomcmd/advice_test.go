@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestWhyOfARoomPointsToItsMembers(t *testing.T) {
@@ -28,6 +29,7 @@ func TestStatusIgnoresThePermitsOfAFormerMember(t *testing.T) {
 }
 
 func TestWhyAdvisesARetryWithANewerPermit(t *testing.T) {
+	testsize.Long(t)
 	s := newTeam(t)
 	recoverBob := s.recoverable("bob")
 	s.form("2", "bob", "cy")
@@ -65,6 +67,7 @@ func TestRecoveryAndImportSayHowToGetRoomsBack(t *testing.T) {
 }
 
 func TestDeleteWaitsForAPostThatOnlyARelayHas(t *testing.T) {
+	testsize.Long(t)
 	s := newTeam(t)
 	s.form("2", "bob", "cy")
 	s.pull("bob", "cy", "ann", "bob", "cy")
@@ -105,6 +108,7 @@ func TestATransferWarnsOfAnUnreachableOwner(t *testing.T) {
 }
 
 func TestAMemberIsToldThatEverySuccessorHasLeft(t *testing.T) {
+	testsize.Long(t)
 	s, down := newTeamWithOutage(t)
 	for _, name := range []string{"cy", "dee"} {
 		s.run(name + " join --yes --no-wait " + s.run("ann room invite team --no-wait"))

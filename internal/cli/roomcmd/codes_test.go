@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (s team) wantUnusedCodes(want int) {
@@ -16,6 +17,7 @@ func (s team) wantUnusedCodes(want int) {
 
 // bob is registered, so the link's code stays unused when he takes its place.
 func TestClosedLinkRegistersNobody(t *testing.T) {
+	testsize.Long(t)
 	for name, c := range map[string]struct{ make, close string }{
 		"used room link":      {"ann room invite two --no-wait", ""},
 		"undecided room link": {"ann room invite two --no-wait --confirm", ""},

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // omits runs a command whose output must not have a text, and returns that output.
@@ -18,6 +19,7 @@ func (s team) omits(text, line string) string {
 }
 
 func TestJoinersBeyondTheAllowanceOfOneNetwork(t *testing.T) {
+	testsize.Long(t)
 	const queued = "o relay has accepted your request"
 	s := newTeam(t)
 	link := s.form("4")
@@ -49,6 +51,7 @@ func TestJoinersBeyondTheAllowanceOfOneNetwork(t *testing.T) {
 }
 
 func TestRepeatedCreateAndJoin(t *testing.T) {
+	testsize.Long(t)
 	s := newTeam(t)
 	s.form("2", "bob")
 	s.says(apperr.ExitNoPeer, "did you mean team/bob?", "ann send bob hello")

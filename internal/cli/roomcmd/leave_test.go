@@ -11,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // serve runs a relay at the team's host until stop is called.
@@ -35,6 +36,7 @@ func (s team) serve() (stop func()) {
 }
 
 func TestChangesOfMembersWhileTheRelayIsDown(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	s := team{clitest.NewStage(t), clitest.FreeAddress(t)}
 	s.Env["ACE_ALLOW_LOOPBACK"] = "1"

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // waking returns the texts of the posts that wake a member's agents, oldest first.
@@ -26,6 +27,7 @@ func (s team) waking(member string) string {
 }
 
 func TestMentionsOfAPost(t *testing.T) {
+	testsize.Long(t)
 	s := newTeam(t)
 	link := s.form("3", "mary")
 	for member, name := range map[string]string{"mj": "Mary Jane", "twin": "M\u0430ry"} {

@@ -75,6 +75,7 @@ func TestReadingSendsAPostThatWaitsAndWarnsOfMissingPosts(t *testing.T) {
 }
 
 func TestRoomCommandsKeepAMemberReachable(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, verb := range []string{"read", "show"} {
 		t.Run(verb, func(t *testing.T) {

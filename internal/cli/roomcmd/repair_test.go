@@ -6,6 +6,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (s team) pull(names ...string) {
@@ -52,6 +53,7 @@ func TestAMemberWhoHasLostItsDataGetsANewLink(t *testing.T) {
 }
 
 func TestAMemberCarriesARoomOnWithoutItsOwner(t *testing.T) {
+	testsize.Long(t)
 	s := newTeam(t)
 	recoverAnn := s.recoverable("ann")
 	s.form("2", "bob", "cy")
@@ -81,6 +83,7 @@ func TestARestoredOwnerIsWarnedBeforeARemoval(t *testing.T) {
 }
 
 func TestAMemberThatTheOthersHaveLostIsWarned(t *testing.T) {
+	testsize.Long(t)
 	s := newTeam(t)
 	s.form("1")
 	restore := s.backup("ann")

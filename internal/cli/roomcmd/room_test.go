@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
@@ -53,6 +54,7 @@ func (s team) form(places string, others ...string) (link string) {
 }
 
 func TestOneLinkAdmitsItsPeopleAtAPrivateRelay(t *testing.T) {
+	testsize.Long(t)
 	s := newTeam(t, "--registration", "closed")
 	link := s.run("ann room create team --yes --relay dev --no-wait --invite 2")
 	owner := make(chan clitest.Result)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // atTerminal runs a command whose output is a terminal, and returns all that it writes.
@@ -29,6 +30,7 @@ func (s team) prints(want, line string) {
 }
 
 func TestMembersAreToldWhoJoinsAndGoes(t *testing.T) {
+	testsize.Long(t)
 	s := newTeam(t)
 	link := s.form("3", "bob")
 	s.run("ann send team first")

@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestViewsOfARoomUseItsNames(t *testing.T) {
+	testsize.Long(t)
 	s := newTeam(t)
 	s.form("1", "bob")
 	s.run("bob join --no-wait " + s.run("ann room create alpha --no-wait --invite 1"))

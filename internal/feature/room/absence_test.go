@@ -39,6 +39,7 @@ func (w *world) meet(users ...*user) {
 }
 
 func TestTheEndOfAMembershipOutlastsAnAbsence(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		leaves bool // bob leaves while ann is away; otherwise ann removes bob while he is away

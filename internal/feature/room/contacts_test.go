@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // adopt reopens the user's endpoint with a policy.
@@ -46,6 +47,7 @@ func (u *user) second(member *user) room.Room {
 func errOf[T any](_ T, err error) error { return err }
 
 func TestARoomsRuleQuarantinesWhileTheContactRestsOnTheRoom(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		change   func(ann, bob, eve *user)
@@ -134,6 +136,7 @@ func TestARoomsRuleDeniesWhileTheContactRestsOnTheRoom(t *testing.T) {
 }
 
 func TestAnUnblockedMemberIsConnectedAgain(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	unblock := func(bob, peer *user) error { return errOf(bob.Unblock(bob.t.Context(), peer.ACEID())) }
 	invite := func(bob, peer *user) error {
@@ -201,6 +204,7 @@ func TestAnUnblockLiftsNoRevocation(t *testing.T) {
 }
 
 func TestAFormerMembersPermitDoesNotAdmitItAgain(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ forget, leave, owner, named bool }{
 		"blocked and removed":             {},

@@ -68,6 +68,7 @@ func invented(count int) (list []room.Member) {
 func (w *world) nextNumber() int64 { return w.now.Add(1) * 1000 }
 
 func TestAFormerOwnerCannotMakeALeaveEndALaterMembership(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, declines := range map[string]bool{"a leave": false, "a declined transfer": true} {
 		t.Run(name, func(t *testing.T) {
@@ -99,6 +100,7 @@ func TestAFormerOwnerCannotMakeALeaveEndALaterMembership(t *testing.T) {
 }
 
 func TestAFormerOwnerCannotFillAMembersList(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat")

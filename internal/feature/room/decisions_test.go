@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (u *user) reopenAsAgent(p policy.Policy) {
@@ -63,6 +64,7 @@ func askFor(peers ...string) (p policy.Policy) {
 
 // Bob posts before he learns that Dan has joined, and that the recipient of one copy is gone.
 func TestOnlyAPostThatNeededNoApprovalGetsALateCopy(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	text := "token ghp_" + strings.Repeat("aB3xK9mQ7zL2", 3)
 	secrets := policy.Policy{Secrets: policy.Ask}
@@ -114,6 +116,7 @@ func TestOnlyAPostThatNeededNoApprovalGetsALateCopy(t *testing.T) {
 }
 
 func TestARuleAppliesToTheCopyForALateMember(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for do, want := range map[policy.Action]string{policy.Ask: core.StatePendingApproval, policy.Deny: core.StateRejected} {
 		t.Run(string(do), func(t *testing.T) {
@@ -139,6 +142,7 @@ func TestARuleAppliesToTheCopyForALateMember(t *testing.T) {
 
 // Eve stays Ann's contact, so only the room keeps the post from her.
 func TestNoPathSendsACopyToARemovedMember(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	lapse := func(ann, _ *user) {
 		ann.now.Add(2 * hour)
@@ -195,6 +199,7 @@ func TestNoPathSendsACopyToARemovedMember(t *testing.T) {
 }
 
 func TestReleaseJudgesAPostByItsArrival(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, depart := range map[string]func(ann, bob, eve *user){
 		"author left":    func(_, _, eve *user) { eve.must(eve.rooms().Leave(eve.t.Context(), eve.room().ID)) },

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // hears reports whether a new private message from a peer reaches the user's inbox.
@@ -71,6 +72,7 @@ func (u *user) invitations() []room.Invitation {
 }
 
 func TestAContactThatTheUserHasChosenOutlastsTheRoom(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	connect := func(u, peer *user) { u.must(errOf(u.Connect(u.t.Context(), peer.ACEID(), "", ""))) }
 	for name, c := range map[string]struct {
@@ -150,6 +152,7 @@ func TestAContactThatTheUserHasChosenOutlastsTheRoom(t *testing.T) {
 // Each history is an order of the same steps. Whatever the order, the contact lasts if both
 // have chosen it. Otherwise each message is refused or rejected, and the contact ends.
 func TestAChoiceCountsWheneverItIsMade(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	// A and B: ann or bob names the other. a and b: ann or bob pulls. R: ann removes bob.
 	// L: bob leaves. F: bob forgets ann. W and w: nine days pass, in which only ann or bob runs.
@@ -311,6 +314,7 @@ func TestAnUndecidedLinkDoesNotLetAFormerMemberWrite(t *testing.T) {
 }
 
 func TestAnOpenInvitationKeepsTheContactForItsAnswer(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	accept := func(_, bob *user, i room.Invitation) { bob.must(bob.rooms().Accept(bob.t.Context(), i, "", "bob")) }
 	for name, c := range map[string]struct {
@@ -391,6 +395,7 @@ func TestAnInvitationFromAFormerContactCannotBeAccepted(t *testing.T) {
 }
 
 func TestASecondJoinRestartsTheGracePeriod(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, absence := range map[string]func(w *world, ann, bob *user){
 		"the joiner is away": func(w *world, ann, _ *user) { ann.pull(); w.pass(12, ann) },

@@ -7,9 +7,11 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestAnAgentsJoinCannotChangeToWhomARuleApplies(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	type join struct {
 		sender  policy.Sender

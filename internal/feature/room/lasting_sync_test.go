@@ -87,6 +87,7 @@ func TestARestoredOwnerDoesNotShareWhatItHasWithdrawn(t *testing.T) {
 }
 
 func TestAWrongClockDoesNotChangeWhatANewcomerGets(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ owner, author int64 }{
 		"fast author": {author: 120}, "slow author": {author: -120}, "slow owner": {owner: -120},

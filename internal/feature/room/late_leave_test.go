@@ -6,10 +6,12 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/proto/access"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // Cat leaves without having heard of Eli, who is the only other member in the end.
 func TestALeaveThatReachesOnlyFormerMembersIsPassedOn(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, act := range map[string]func(ann, bob, cat, eli *user){
 		"by a former owner": func(ann, bob, cat, eli *user) {
@@ -78,6 +80,7 @@ func TestALeaveThatReachesOnlyFormerMembersIsPassedOn(t *testing.T) {
 }
 
 func TestAFormerMemberPassesOnEachLeaveOnceAndNoForgedOne(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat", "eve")
@@ -103,6 +106,7 @@ func TestAFormerMemberPassesOnEachLeaveOnceAndNoForgedOne(t *testing.T) {
 }
 
 func TestAnOwnerWhoseBackupListsAnUnreachableLeaverIsToldToRemoveIt(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
@@ -142,6 +146,7 @@ func TestALeaveWithAVoidSignatureWarnsTheOwnerUntilItRemovesTheLeaver(t *testing
 }
 
 func TestADepartureArrivesWithoutAnIntroduction(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, end := range map[string]func(bob, eli *user){
 		"a leave":   func(bob, _ *user) { bob.leave() },

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func (u *user) leave() { u.must(u.rooms().Leave(u.t.Context(), u.room().ID)) }
@@ -43,6 +44,7 @@ func (u *user) sendControl(to *user, messageType, body string) (id string) {
 }
 
 func TestAFileOfAMemberArrivesAfterItsMembershipHasEnded(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		act            func(ann, bob, eve *user)

@@ -48,6 +48,7 @@ func TestOneLinkMakesATeam(t *testing.T) {
 }
 
 func TestAnAuthorCatchesUpWithALateMember(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 2)
 	team := w.team("ann", "bob")
@@ -142,6 +143,7 @@ func TestARosterLiftsNoBlock(t *testing.T) {
 }
 
 func TestAContactIsInvitedAndMustAccept(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
@@ -236,6 +238,7 @@ func TestTransferAndLeave(t *testing.T) {
 }
 
 func TestARestoredOwnerBringsNobodyBack(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat")

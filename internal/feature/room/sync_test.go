@@ -82,6 +82,7 @@ func TestAMemberOnHolidayLearnsOfTheNewOwner(t *testing.T) {
 }
 
 func TestMembersPassOnALeave(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, prepare := range map[string]func(w *world, ann, bob, cat *user){
 		"the owner is away": func(w *world, _, bob, cat *user) { cat.leave(); w.pass(9, bob) },
@@ -126,6 +127,7 @@ func TestMembersAgreeWithoutTheOwner(t *testing.T) {
 }
 
 func TestAMemberIntroducesANewcomerWhileTheOwnerIsAway(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat")
@@ -143,6 +145,7 @@ func TestAMemberIntroducesANewcomerWhileTheOwnerIsAway(t *testing.T) {
 }
 
 func TestARestoredMemberDoubtsItsListUntilItIsConfirmed(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
@@ -189,6 +192,7 @@ func TestARestoredFormerOwnerOwnsNothing(t *testing.T) {
 }
 
 func TestATransferToALeaverLeavesAnOwner(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, bothLeave := range map[string]bool{"the room returns": false, "the oldest member gets it": true} {
 		t.Run(name, func(t *testing.T) {
@@ -214,6 +218,7 @@ func TestATransferToALeaverLeavesAnOwner(t *testing.T) {
 }
 
 func TestAMissingProofIsReportedAndAPersonRepairsIt(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob", "cat")
@@ -479,6 +484,7 @@ func TestAMemberThatARestoreAndATransferHaveLostIsTold(t *testing.T) {
 }
 
 func TestAFormerMemberGivesNoRosterToAnUnlistedContact(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	ann, bob, eli := w.loseMember()
@@ -493,6 +499,7 @@ func TestAFormerMemberGivesNoRosterToAnUnlistedContact(t *testing.T) {
 }
 
 func TestAFormerOwnerRepeatsARemovalThatARestoreHasLost(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 2)
 	team := w.team("ann", "bob")
@@ -517,6 +524,7 @@ func TestAFormerOwnerRepeatsARemovalThatARestoreHasLost(t *testing.T) {
 }
 
 func TestAFormerMemberThatHasLostItsReturnDeclinesATransfer(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")
@@ -576,6 +584,7 @@ func TestARestoredFormerOwnerAgreesWithoutTheNewOwner(t *testing.T) {
 }
 
 func TestAFormerOwnerWithAnOldListRemovesNobody(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 4)
 	team := w.team("dan", "ann", "cat", "bob")

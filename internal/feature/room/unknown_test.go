@@ -36,6 +36,7 @@ func (u *user) claimPost(to *user, roomID, text string) string {
 }
 
 func TestAPostWaitsInItsRoomUntilTheRoomIsKnown(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	contacts := w.team("cat", "bob", "dee", "eve")

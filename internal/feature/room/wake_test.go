@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 func TestQuietPostsDoNotFillTheInbox(t *testing.T) {
@@ -40,6 +41,7 @@ func (u *user) exchange(ctx context.Context, to room.Post, text string, other *u
 }
 
 func TestLoopsInARoom(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		asks, annAnswers, bobAnswers bool

@@ -193,6 +193,7 @@ func TestAnUnprovenOwnerCannotWithdrawKeptPosts(t *testing.T) {
 }
 
 func TestTheKeyOfAWithdrawnPostStaysInUse(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	w := newWorld(t, 1)
 	team := w.team("ann", "bob")

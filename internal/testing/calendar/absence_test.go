@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // contacts returns two contacts with the default settings.
@@ -46,6 +47,7 @@ func (p *person) wasTold(text string, times int) {
 }
 
 func TestThreeWeeksAwayCostNoContact(t *testing.T) {
+	testsize.Long(t)
 	a, b := contacts(t)
 	for _, d := range []int64{6, 12, 18} {
 		a.on(d, a, b, a)

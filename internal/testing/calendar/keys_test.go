@@ -25,6 +25,7 @@ func (w *world) expireKeys(people ...*person) {
 }
 
 func TestKeysThatExpireDuringAnAbsenceCostNoContact(t *testing.T) {
+	testsize.Long(t)
 	a, b := contacts(t)
 	a.expireKeys(a, b)
 	a.on(20)
@@ -124,6 +125,7 @@ func TestMoreContactsResumeThanFitIntoADescriptor(t *testing.T) {
 }
 
 func TestNoPermitIsSealedForAnEndedContact(t *testing.T) {
+	testsize.Long(t)
 	for name, end := range map[string]func(a, b *person){
 		"blocked":   func(a, b *person) { a.must("contact", "block", b.id, "--yes") },
 		"forgotten": func(a, b *person) { a.must("contact", "forget", b.id, "--yes") },

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // date returns the local date of a day of the world.
@@ -13,6 +15,7 @@ func (p *person) date(n int64) string {
 }
 
 func TestWeeklyRunsLeaveOneEntryThatAges(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	eve := newWorld(t).team("ann", "eve")[1]
 	for _, d := range []int64{8, 16, 22, 30} { // one run is in time
@@ -95,6 +98,7 @@ func TestToolSearchListsSharedPosts(t *testing.T) {
 }
 
 func TestNewLinkBringsThePostsOfANewcomerWhoLeftBeforeTheAnswer(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	for _, away := range []int64{14, 33} {
 		t.Run(fmt.Sprint(away), func(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/cli"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/feature/notify"
+	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // team returns the members of the room "team", who know each other only through it. The first
@@ -168,6 +169,7 @@ func TestReturningMemberGetsEveryPost(t *testing.T) {
 }
 
 func TestAbsentMemberCostsOneRequestAnHour(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	m := newMeteredWorld(t)
 	members := m.team("ann", "eve")
@@ -311,6 +313,7 @@ func (p *person) wantState(id, want string) {
 }
 
 func TestMessageForOldMachineReachesTheNewOne(t *testing.T) {
+	testsize.Long(t)
 	ann, old, moved, id := lostOnOldMachine(t)
 	old.wasTold(elsewhere, 2)
 	ann.wasTold("could not be opened", 1)
@@ -353,6 +356,7 @@ func TestListenerOnOldMachineWarns(t *testing.T) {
 }
 
 func TestRetrySendsAMessageThatCouldNotBeOpened(t *testing.T) {
+	testsize.Long(t)
 	ann, _, moved, id := lostOnOldMachine(t)
 	ann.must("outbox", "retry", id)
 	moved.must("pull")
@@ -360,6 +364,7 @@ func TestRetrySendsAMessageThatCouldNotBeOpened(t *testing.T) {
 }
 
 func TestMessageIsSentAgainFiveTimes(t *testing.T) {
+	testsize.Long(t)
 	ann, old, moved, id := lostOnOldMachine(t)
 	for range 5 {
 		moved.must("publish", "--force")
@@ -388,6 +393,7 @@ func TestBothInstallationsSayThatTheOtherIsInUse(t *testing.T) {
 }
 
 func TestWithdrawalThatTheOldMachineOpensReachesTheNewOne(t *testing.T) {
+	testsize.Long(t)
 	t.Parallel()
 	members := newWorld(t).team("ann", "bob")
 	ann, old := members[0], members[1]
