@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/config"
+	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/feature/room"
@@ -66,8 +67,18 @@ func (s *Sender) routeReply(ctx context.Context, r *Request) error {
 		return s.routeReply(ctx, r)
 	}
 	_, isPost, err = s.Rooms().PostOf(ctx, store.Message{MessageID: r.Answers.MessageID, Peer: r.To, Type: config.ProfileText, ThreadID: r.Answers.ThreadID})
-	if isPost && !r.Private {
+	switch {
+	case err != nil || r.Private:
+		return err
+	case isPost:
 		r.To = room.Address(answered.Room)
+		return nil
+	}
+	// The message only has the thread of a post, or it has been deleted since the caller read it.
+	_, err = s.Mailbox().Find(ctx, r.Answers.MessageID, mailbox.Filter{Peer: r.To})
+	if errors.Is(err, fault.InvalidArgument) {
+		return apperr.Hintf(fault.New(fault.InvalidArgument, "the post that you answer has just been withdrawn or deleted"),
+			"nothing was queued; if your text still matters, write it as a new post")
 	}
 	return err
 }

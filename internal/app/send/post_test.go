@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/ask"
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
@@ -52,6 +53,19 @@ func wantError(t *testing.T, err error, part string) {
 	} else if r := apperr.NewReport(err, "send"); !strings.Contains(fmt.Sprint(err, r.Hint), part) {
 		t.Errorf("%v: %+v, want an error with %q", err, r, part)
 	}
+}
+
+func TestReplyToAPostThatHasJustBeenWithdrawnIsRefused(t *testing.T) {
+	t.Parallel()
+	team := apptest.Team(t, "ann", "bob")
+	ann, bob, ctx := team[0], team[1], t.Context()
+	post := sendTo(t, ann, text("team", "Friday?"))
+	_, err := rooms.Of(ann.Session).Withdraw(ctx, post.PostID)
+	apptest.Must(t, err)
+	_, err = bob.Session.Pull(ctx, 0, func(core.Event) {})
+	apptest.Must(t, err)
+	_, err = tryTo(t, bob, replyTo(post, ann, bob, "Yes"))
+	wantError(t, err, "has just been withdrawn")
 }
 
 func TestPostIsOneMessageForItsAuthor(t *testing.T) {
