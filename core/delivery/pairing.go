@@ -130,6 +130,22 @@ func allPairings(tx *store.Tx, now int64) ([]Pairing, error) {
 	return list, err
 }
 
+// prunePairings keeps the join of a room until the user has learnt its outcome, which may
+// be after a long absence.
+func prunePairings(tx *store.Tx, now int64) error {
+	list, err := decodePairings(tx.Pairings())
+	if err != nil {
+		return err
+	}
+	var joins []string
+	for _, p := range list {
+		if p.Joining && p.ForRoom && p.State != PairingCancelled {
+			joins = append(joins, p.ID)
+		}
+	}
+	return tx.PrunePairingsExcept(now-pairingRetention, joins)
+}
+
 // changePairings saves each pairing with a peer whose state change has changed.
 func changePairings(tx *store.Tx, peer string, change func(*Pairing) error) error {
 	list, err := decodePairings(tx.PairingsWith(peer))

@@ -106,7 +106,7 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 		if err := tx.PruneAbsentPeers(now - freshSeconds); err != nil {
 			return err
 		}
-		if err := tx.PrunePairings(now - pairingRetention); err != nil {
+		if err := prunePairings(tx, now); err != nil {
 			return err
 		}
 		if err := pruneFiles(tx, now); err != nil {

@@ -1,5 +1,7 @@
 package store
 
+import "strings"
+
 // Pairing is a link that this identity has made, or one with which it is joining.
 // Package delivery defines the states and the content of Body.
 type Pairing struct {
@@ -39,8 +41,13 @@ func (tx *Tx) SetPairing(p Pairing) error {
 
 // PrunePairings deletes the pairings that expired at or before until, and the request
 // times before it. It also deletes the refused requests that are no longer repeated.
-func (tx *Tx) PrunePairings(until int64) error {
-	if err := tx.run("DELETE FROM pairing WHERE expires_at <= ?", until); err != nil {
+func (tx *Tx) PrunePairings(until int64) error { return tx.PrunePairingsExcept(until, nil) }
+
+// PrunePairingsExcept is [Tx.PrunePairings], but keeps each of the given joins until it has led
+// into a room or its failure has been reported.
+func (tx *Tx) PrunePairingsExcept(until int64, joins []string) error {
+	if err := tx.run(`DELETE FROM pairing WHERE expires_at <= ?
+		AND (instr(?, id) = 0 OR EXISTS (SELECT 1 FROM room_pairing AS r WHERE r.pairing = id))`, until, strings.Join(joins, " ")); err != nil {
 		return err
 	}
 	if err := tx.pruneRefusedRequests(); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/proto/roster"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
@@ -198,10 +199,16 @@ func (r Rooms) OfJoin(ctx context.Context, pairingID string) (room Room, found b
 }
 
 // TakeFailedJoins returns the joins that have failed, except those that an earlier call has
-// returned and those that the user has cancelled.
+// returned and those that the user has cancelled. An accepted join counts as expired if no roster
+// has arrived within a permit's lifetime after the link's expiry.
 func (r Rooms) TakeFailedJoins(ctx context.Context) (failed []feature.Pairing, err error) {
 	find := func(tx txn) error {
 		list, err := tx.Contacts().Pairings()
+		for i, p := range list {
+			if p.State == core.PairingPaired && tx.Now >= p.ExpiresAt+wire.MaxPermitLifetime {
+				list[i].State = core.PairingExpired
+			}
+		}
 		failed = slices.DeleteFunc(list, func(p feature.Pairing) bool {
 			if !p.Joining || !p.ForRoom || slices.Contains([]string{core.PairingWaiting, core.PairingPaired, core.PairingCancelled}, p.State) {
 				return true

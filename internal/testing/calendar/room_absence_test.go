@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -94,6 +96,36 @@ func TestToolSearchListsSharedPosts(t *testing.T) {
 	}
 	if !strings.Contains(results[1], "do not fit: 1;") {
 		t.Errorf("the short page is %s", results[1])
+	}
+}
+
+func TestFailedJoinIsReportedAfterAnyAbsence(t *testing.T) {
+	t.Parallel()
+	for name, accepted := range map[string]bool{"unanswered": false, "accepted without a roster": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			dan, ann := w.add("dan", false), w.team("ann", "bob")[0]
+			dan.must("join", ann.must("room", "invite", "team", "--people", "1", "--no-wait", "--jq", ".link"), "--no-wait")
+			if accepted {
+				clitest.Must(t, dan.db.Update(t.Context(), func(tx *store.Tx) error {
+					_, err := tx.ForFeature().Exec("UPDATE pairing SET state = 'paired'")
+					return err
+				}))
+			}
+			w.Ahead.Store(60 * day)
+			dan.must("maintain")
+			dan.on(60, dan, dan)
+			dan.wasTold("Ask its owner for a new link", 1)
+			dan.on(62, dan)
+			clitest.Must(t, dan.db.View(t.Context(), func(tx *store.Tx) error {
+				kept, err := tx.Pairings()
+				if len(kept) > 0 {
+					t.Errorf("the reported join is kept as %s", kept[0].State)
+				}
+				return err
+			}))
+		})
 	}
 }
 
