@@ -24,12 +24,7 @@ const (
 // NoteAway records that a request has failed because the peer is away. Codes:
 // storage_failed, lock_busy.
 func (n *Node) NoteAway(ctx context.Context, peer string, now int64) error {
-	return n.store.Update(ctx, func(tx *store.Tx) error {
-		if at, err := tx.RequestRepeated(peer); err != nil || isRecentRequest(at, now) {
-			return err
-		}
-		return tx.SetRequestFailed(peer, now)
-	})
+	return n.store.Update(ctx, func(tx *store.Tx) error { return tx.SetRequestFailed(peer, now) })
 }
 
 func isRecentRequest(at, now int64) bool {
