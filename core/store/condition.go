@@ -125,7 +125,7 @@ func (c *Condition) read(tx *Tx, now, overdue, ending int64) error {
 		{"SELECT count(*) FROM handling WHERE given_up = 0 AND failures >= ?", []any{ManyFailures}, &c.Failing},
 		{"SELECT count(*) FROM handling WHERE given_up = 0 AND attempts - failures - running >= ?", []any{ManyCutOffs}, &c.CutOff},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND NOT control", nil, &c.Pending},
-		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND NOT control AND next_attempt_at <= ?", []any{overdue}, &c.Overdue},
+		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND NOT control AND next_attempt_at <= ? AND NOT " + awaitsParts, []any{overdue}, &c.Overdue},
 		{"SELECT count(*) FROM outbox WHERE " + postponed, []any{now, LongestDelay}, &c.Postponed},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND NOT control AND iif(deadline <> 0, deadline <= ?1 + ?2, attempts > 0 AND first_attempt_at <= ?1)",
 			[]any{ending, int64(wire.OfflineWindowSeconds)}, &c.Ending},
