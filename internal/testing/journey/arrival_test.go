@@ -10,6 +10,7 @@ var (
 	mayBeMissing  = regexp.MustCompile(`(?i)may (be missing|still (come|arrive)|have expired)`)
 	mayBeBack     = regexp.MustCompile(`withdrawn.* may be back`)
 	needsNewLink  = regexp.MustCompile(`You have not joined .* Ask its owner for a new link`)
+	notConnected  = regexp.MustCompile(`not connected yet`)
 	usedElsewhere = regexp.MustCompile(`(?i)(in use|used|published).* (another|other) (machine|installation)|(another|other) (machine|installation).* (uses|published)`)
 )
 
@@ -118,8 +119,16 @@ func (w *world) checkMissingCopy(m *message, to *person, state string) {
 			w.report("arrival", "a message is lost, and its author is not told", "%s of %s to %s", m.word, m.author, to)
 		}
 	default: // the author sees that it waits
-		if !separated {
+		if !separated && !(w.lacksIntroducer(m, to) && m.author.wasTold(m.step, notConnected, "outbox show "+m.id)) {
 			w.report("arrival", "a message still waits", "%s of %s to %s is %s", m.word, m.author, to, state)
 		}
 	}
+}
+
+// lacksIntroducer reports whether an ended contact has left no member who can introduce a
+// post's author to an addressee.
+func (w *world) lacksIntroducer(m *message, to *person) bool {
+	return m.room != "" && w.happened(0, nil, endContact) && !slices.ContainsFunc(w.people, func(p *person) bool {
+		return p != m.author && p != to && p.seat(m.room).asked && !w.areSeparated(p, m.author) && !w.areSeparated(p, to)
+	})
 }
