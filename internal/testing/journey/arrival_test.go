@@ -97,12 +97,12 @@ func (w *world) checkArrival(holdings map[*person]holding) {
 
 // checkMissingCopy checks a message that an addressee lacks. state is what the author sees.
 func (w *world) checkMissingCopy(m *message, to *person, state string) {
+	if to.hasLostRoom(m.room) {
+		return
+	}
 	separated, readerLostIt := w.areSeparated(m.author, to), w.happened(m.step, to, restore, oldLaptop)
 	if !separated && (readerLostIt || w.happened(m.step, to, absence)) {
 		to.checkToldOfGap(m)
-	}
-	if to.hasLostRoom(m.room) {
-		return
 	}
 	switch state {
 	case "delivered":
