@@ -74,7 +74,7 @@ func (s *Service) ProgressOf(ctx context.Context, p core.Pairing) JoinProgress {
 func (s *Service) WaitingJoins(ctx context.Context) (waiting []core.Pairing, err error) {
 	list, err := s.Endpoint().Pairings(ctx)
 	for _, p := range list {
-		if !p.Joining || !p.Unfinished() && (!p.ForRoom || p.State != core.PairingPaired) {
+		if !p.Joining || !p.Unfinished() && (!p.ForRoom || p.State != core.PairingPaired || s.Now() >= p.ExpiresAt) {
 			continue
 		}
 		if _, entered, err := s.Rooms().OfJoin(ctx, p.ID); err != nil {
@@ -102,7 +102,7 @@ func (s *Service) HowToRejoin(ctx context.Context, in room.Room) string {
 	}
 	joins, _ := s.WaitingJoins(ctx)
 	for _, p := range slices.Backward(joins) {
-		if MayLeadInto(p, in) && s.Now() < p.ExpiresAt {
+		if MayLeadInto(p, in) {
 			progress := s.ProgressOf(ctx, p)
 			return "you have used a new link of the owner, and " + progress.State + "; " + progress.Next
 		}

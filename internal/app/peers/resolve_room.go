@@ -75,7 +75,7 @@ func (s *Service) membersNamed(ctx context.Context, typed string) (found []strin
 func (s *Service) JoinOfRoom(ctx context.Context, name string) (core.Pairing, bool) {
 	list, _ := s.WaitingJoins(ctx) // the caller's next step reports a broken store
 	for _, p := range slices.Backward(list) {
-		if p.ForRoom && s.Now() < p.ExpiresAt && (p.Room == "" || strings.EqualFold(p.Room, name)) {
+		if p.ForRoom && (p.Room == "" || strings.EqualFold(p.Room, name)) {
 			return p, true
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/proto/roster"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
@@ -199,13 +198,13 @@ func (r Rooms) OfJoin(ctx context.Context, pairingID string) (room Room, found b
 }
 
 // TakeFailedJoins returns the joins that have failed, except those that an earlier call has
-// returned and those that the user has cancelled. An accepted join counts as expired if no roster
-// has arrived within a permit's lifetime after the link's expiry.
+// returned and those that the user has cancelled. An accepted join also expires with its link
+// if no roster has arrived.
 func (r Rooms) TakeFailedJoins(ctx context.Context) (failed []feature.Pairing, err error) {
 	find := func(tx txn) error {
 		list, err := tx.Contacts().Pairings()
 		for i, p := range list {
-			if p.State == core.PairingPaired && tx.Now >= p.ExpiresAt+wire.MaxPermitLifetime {
+			if p.State == core.PairingPaired && tx.Now >= p.ExpiresAt {
 				list[i].State = core.PairingExpired
 			}
 		}

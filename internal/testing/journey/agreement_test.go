@@ -174,14 +174,16 @@ func (w *world) checkMembersAgree() {
 }
 
 // hasLostRoom reports whether the person lacks a room for a cause that only a new link repairs, was
-// warned, and is not left waiting for its owner. The causes are a backup from before the join, and
-// an absence that has begun before the owner's answer was fetched and has outlasted the permit.
+// warned, and is not left waiting for its owner. The causes are a backup from before the join, an
+// absence that has begun before the owner's answer was fetched and has outlasted the permit, and a
+// relay that has lost the answer before the owner restored an earlier backup.
 func (p *person) hasLostRoom(room string) bool {
-	if room == "" || !p.w.happened(0, p, restore, absence) || p.showRoom(room).ID != "" {
+	if room == "" || !p.w.happened(0, p, restore, absence, lyingRelay) || p.showRoom(room).ID != "" {
 		return false
 	}
 	warned := p.w.happened(0, p, restore) && p.wasTold(0, mayBeMissing, "status") ||
-		p.w.happened(0, p, absence) && p.w.now()-p.w.site.readyAt > 30*day && p.wasTold(0, needsNewLink)
+		p.w.happened(0, p, absence) && p.w.now()-p.w.site.readyAt > 30*day && p.wasTold(0, needsNewLink) ||
+		p.w.happened(0, p, lyingRelay) && p.w.happened(0, nil, restore) && p.wasTold(0, needsNewLink)
 	return warned && !strings.Contains(p.run("status").out, "waiting for its owner")
 }
 
