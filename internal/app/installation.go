@@ -45,12 +45,15 @@ func (s *Session) warnOfOtherInstallation(ctx context.Context) {
 // reportOtherInstallation also notifies the owner, because nobody reads the output of a service.
 func (r *runner) reportOtherInstallation(ctx context.Context) {
 	s := r.session
-	if at := s.otherPublishedAt(ctx); at != r.notifiedOfOther {
-		if r.notifiedOfOther = at; s.OtherInstallation(ctx) != "" {
-			_ = s.Endpoint().Store().Update(ctx, func(tx *store.Tx) error { // receiving reports a failing store
-				return notify.Owner(tx, "Your identity is in use on two machines, and each message reaches only one of them. See ace status.", s.Now())
-			})
-		}
+	at := s.otherPublishedAt(ctx)
+	if at == r.notifiedOfOther {
+		return
+	}
+	r.notifiedOfOther = at
+	if s.OtherInstallation(ctx) != "" {
+		_ = s.Endpoint().Store().Update(ctx, func(tx *store.Tx) error { // receiving reports a failing store
+			return notify.Owner(tx, "Your identity is in use on two machines, and each message reaches only one of them. See ace status.", s.Now())
+		})
 	}
 	s.warnOfOtherInstallation(ctx)
 }
