@@ -45,11 +45,7 @@ func (r Service) Watch(ctx context.Context) func() []string {
 			lines = r.Announce(ctx, entries)
 			return nil
 		})
-		failed, _ := r.s.Rooms().TakeFailedJoins(ctx)
-		for _, p := range failed {
-			lines = append(lines, fmt.Sprintf("You have not joined the room of %s: %v. Ask its owner for a new link.",
-				view.ShortID(p.Peer), app.LinkError(p.State, p.ExpiresAt)))
-		}
+		lines = append(lines, r.TakeFailedJoins(ctx)...)
 		joins, _ := r.peers.WaitingJoins(ctx)
 		for _, p := range joins {
 			if progress := r.peers.ProgressOf(ctx, p); progress.Queued {
@@ -58,6 +54,27 @@ func (r Service) Watch(ctx context.Context) func() []string {
 		}
 		return append(lines, r.InvitationNotices(ctx)...)
 	}
+}
+
+// TakeFailedJoins returns a notice for each failed join that no earlier call has reported.
+func (r Service) TakeFailedJoins(ctx context.Context) (lines []string) {
+	failed, _ := r.s.Rooms().TakeFailedJoins(ctx) // the caller's own work reports a failing store
+	for _, p := range failed {
+		owner, cause := r.peerName(ctx, p.Peer), app.LinkError(p.State, p.ExpiresAt)
+		list, _ := r.s.Rooms().List(ctx)
+		if i := slices.IndexFunc(list, func(in room.Room) bool { return in.State == room.Joined && in.Owner == p.Peer }); i >= 0 {
+			lines = append(lines, fmt.Sprintf("A link of %s has not worked: %v. You are a member of %s, so you need a new link only if that one was for another room.",
+				owner, cause, list[i].Name))
+		} else {
+			lines = append(lines, fmt.Sprintf("You have not joined the room of %s: %v. Ask its owner for a new link.", owner, cause))
+		}
+	}
+	return lines
+}
+
+// peerName returns a peer's petname, or else its short ID.
+func (r Service) peerName(ctx context.Context, peer string) string {
+	return termtext.Line(cmp.Or(r.petname(ctx, peer), view.ShortID(peer)))
 }
 
 // Announce returns the sentences for new entries that are no posts, with the next steps.
@@ -99,8 +116,7 @@ func (r Service) JoinNotices(ctx context.Context) (lines []string) {
 	joins, _ := r.peers.WaitingJoins(ctx) // the caller's own work reports a failing store
 	for _, p := range joins {
 		if p.ForRoom && r.s.Now() < p.ExpiresAt {
-			lines = append(lines, fmt.Sprintf("You have used a link of %s. %s",
-				termtext.Line(cmp.Or(r.petname(ctx, p.Peer), view.ShortID(p.Peer))), r.peers.ProgressOf(ctx, p).Sentences()))
+			lines = append(lines, fmt.Sprintf("You have used a link of %s. %s", r.peerName(ctx, p.Peer), r.peers.ProgressOf(ctx, p).Sentences()))
 		}
 	}
 	return lines
@@ -125,7 +141,7 @@ func (r Service) InvitationNotices(ctx context.Context) (lines []string) {
 			lines = append(lines, change+" If you know that the change is right: "+r.s.Command("room accept "+i.Title))
 		} else {
 			lines = append(lines, fmt.Sprintf("%s invites you to the room %s. To join: %s",
-				termtext.Line(cmp.Or(r.petname(ctx, i.Peer), view.ShortID(i.Peer))), i.Title, r.s.Command("room accept "+i.Title)))
+				r.peerName(ctx, i.Peer), i.Title, r.s.Command("room accept "+i.Title)))
 		}
 	}
 	return lines

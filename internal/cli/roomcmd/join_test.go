@@ -74,3 +74,25 @@ func TestRepeatedCreateAndJoin(t *testing.T) {
 	s.run("ann pull")
 	s.says(0, "You have joined team", "bob pull")
 }
+
+func TestAFailedJoinIsReportedOnce(t *testing.T) {
+	testsize.Long(t)
+	const failed = "You have not joined"
+	s := newTeam(t)
+	used := s.form("1", "bob")
+	for _, name := range []string{"cat", "dan"} {
+		s.Must("init", "-y", "--name", name, "--relay", "dev")
+		s.says(apperr.ExitNotAllowed, "already used", name+" join --yes --no-wait "+used)
+	}
+	s.omits(failed, "cat room list") // a script must not use up the notice
+	if out := s.atTerminal("cat room list"); !strings.Contains(out, failed) {
+		t.Errorf("the list does not report the failed join: %s", out)
+	}
+	s.omits(failed, "cat pull")
+
+	s.run("dan join --yes --no-wait " + s.run("ann room invite team --people 1 --no-wait"))
+	s.run("ann pull")
+	if out := s.omits(failed, "dan pull"); !strings.Contains(out, "You are a member of team, so you need a new link only if") {
+		t.Errorf("a member whose first link has failed is told: %s", out)
+	}
+}

@@ -3,11 +3,13 @@ package roomcmd
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/view"
@@ -76,7 +78,11 @@ the room is muted. Reading the room at a terminal clears that count.`,
 				a.Say("You have no rooms. To create one: %s", s.Command("room create NAME --invite N"))
 			}
 			err = a.Print(list)
-			for _, line := range append(rooms.Of(s).JoinNotices(ctx), rooms.Of(s).InvitationNotices(ctx)...) {
+			var failed []string
+			if a.Audience() == news.Person { // ace pull tells scripts, in its JSON
+				failed = rooms.Of(s).TakeFailedJoins(ctx)
+			}
+			for _, line := range slices.Concat(failed, rooms.Of(s).JoinNotices(ctx), rooms.Of(s).InvitationNotices(ctx)) {
 				a.Say("%s", line)
 			}
 			return err

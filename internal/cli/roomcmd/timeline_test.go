@@ -15,7 +15,7 @@ func (s team) atTerminal(line string) string {
 	s.T.Helper()
 	var out bytes.Buffer
 	o := s.IO("")
-	o.Out, o.Err, o.OutTTY = &out, &out, true
+	o.Out, o.Err, o.OutTTY, o.ErrTTY = &out, &out, true, true
 	if status := cli.Run(s.T.Context(), args(line), o); status != 0 {
 		s.T.Fatalf("%s: status %d: %s", line, status, out.String())
 	}
