@@ -88,7 +88,7 @@ func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
 func (n *Node) stillUsable(ctx context.Context, id string, now int64) (peer, error) {
 	p, err := n.viewPeer(ctx, id, now)
 	if err == nil && !p.usable(now) {
-		err = fault.New(fault.StalePeerBinding, "the descriptor of %s has an older key event log than the pinned one", id)
+		err = fault.New(fault.StalePeerBinding, "the published keys of %s are older than the known ones", id)
 	}
 	return p, err
 }
@@ -96,7 +96,7 @@ func (n *Node) stillUsable(ctx context.Context, id string, now int64) (peer, err
 // cachedDescriptor is step 1 when no relay is to be asked.
 func (n *Node) cachedDescriptor(ctx context.Context, a *attempt) (err error) {
 	if a.peer, err = n.viewPeer(ctx, a.entry.Peer, a.now); err == nil && !a.peer.usable(a.now) {
-		err = fault.New(fault.StaleDescriptor, "no valid descriptor of %s is cached", a.entry.Peer)
+		err = fault.New(fault.StaleDescriptor, "no current public keys of %s are known", a.entry.Peer)
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func (n *Node) Lookup(ctx context.Context, id string, now int64) (Found, error) 
 }
 
 // errOlderLog is how a lookup passes over a relay that has missed a key change.
-var errOlderLog = errors.New("the relay serves an older key event log")
+var errOlderLog = errors.New("the relay serves older keys")
 
 // lookup is Lookup for a log that reaches a delegation's seq. If a peer has several
 // relays, one that serves an older log is used only if no other can have a newer one.
@@ -207,7 +207,7 @@ func (n *Node) adoptFound(ctx context.Context, p peer, published wire.Value, now
 		if a.refused != nil {
 			return Found{}, a.refused
 		}
-		return Found{}, fault.New(fault.StalePeerBinding, "the descriptor of %s has an older key event log than the pinned one", p.id)
+		return Found{}, fault.New(fault.StalePeerBinding, "the published keys of %s are older than the known ones", p.id)
 	}
 	return found, nil
 }

@@ -33,13 +33,13 @@ func Replaces(cached, candidate *PublishedAgent, pin *kel.State) error {
 		// 04 is silent on a candidate whose kel is a prefix of the pin. The
 		// signature does not cover the kel, so a relay can truncate it. Accepting
 		// such a candidate would leave no usable descriptor.
-		return fault.New(fault.StalePeerBinding, "descriptor: its key log is older than the pinned one")
+		return fault.New(fault.StalePeerBinding, "the published keys are older than the known ones")
 	}
 	switch {
 	case candidate.IssuedAt < cached.IssuedAt:
-		return fault.New(fault.StalePeerBinding, "descriptor: issued at %s, before the cached one (%s)", span.UTC(candidate.IssuedAt), span.UTC(cached.IssuedAt))
+		return fault.New(fault.StalePeerBinding, "the public keys were published at %s, before the known ones (%s)", span.UTC(candidate.IssuedAt), span.UTC(cached.IssuedAt))
 	case candidate.IssuedAt == cached.IssuedAt && candidate.claimsDigest != cached.claimsDigest:
-		return fault.New(fault.InvalidAuthorization, "descriptor: differs from the cached one with the same issuedAt")
+		return fault.New(fault.InvalidAuthorization, "the published keys differ from the known ones that have the same issuedAt")
 	}
 	return nil
 }

@@ -35,5 +35,5 @@ func Reconcile(pin, candidate *State) (Outcome, *State, error) {
 	case supersedes(candidate.events, pin.events, at):
 		return Recovered, candidate, nil
 	}
-	return "", nil, fault.New(fault.KELConflict, "kel forks from the pinned one at seq %d", at)
+	return "", nil, fault.New(fault.KELConflict, "the history of keys contradicts the known one from key change %d on", at)
 }

@@ -84,11 +84,11 @@ func (s *State) CheckSignature(action string, sig wire.Signature, timestamp int6
 		return fault.New(fault.StalePeerBinding, "signer has no signing delegation")
 	}
 	if sig.Seq != d.Seq {
-		return fault.New(fault.StalePeerBinding, "signature is by the delegation at seq %d, current is %d", sig.Seq, d.Seq)
+		return fault.New(fault.StalePeerBinding, "the signature is by the signing key of key change %d, but the current key is that of key change %d", sig.Seq, d.Seq)
 	}
 	// Step 3: signed while live.
 	if timestamp < d.TS || d.NotAfter != 0 && timestamp >= d.NotAfter {
-		return fault.New(fault.StalePeerBinding, "signed at %d, outside the life of the delegation at seq %d", timestamp, d.Seq)
+		return fault.New(fault.StalePeerBinding, "signed at %d, outside the life of the signing key of key change %d", timestamp, d.Seq)
 	}
 	// Step 4: the signature itself.
 	m := messages.Get(messageOverhead + len(payload))
@@ -179,7 +179,7 @@ func (i *Identity) Sign(action string, t int64, payload []byte) (wire.Signature,
 	}
 	d := i.state.delegated
 	if !bytes.Equal(i.signer.PublicKey(), d.Key) {
-		return wire.Signature{}, fault.New(fault.IdentityUnavailable, "signing key is not that of the delegation at seq %d", d.Seq)
+		return wire.Signature{}, fault.New(fault.IdentityUnavailable, "the signing key is not that of key change %d", d.Seq)
 	}
 	m := messages.Get(messageOverhead + len(payload))
 	defer messages.Put(m)

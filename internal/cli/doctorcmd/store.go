@@ -137,7 +137,7 @@ func (c *checkup) examineRows(s store.Condition) {
 		c.ok("outbox", "The outbox has %s, and none is overdue.", view.Count(s.Pending, "pending message"))
 	}
 	if s.Quarantined > 0 {
-		c.add(severityNotice, "quarantine", "The quarantine has %s that could not be processed.", view.Count(s.Quarantined, "packet")).
+		c.add(severityNotice, "quarantine", "The quarantine has %s that ace could not process or could not confirm to the sender.", view.Count(s.Quarantined, "item")).
 			advise("review them with %s, and remove one with %s", c.ace("quarantine list"), c.ace("quarantine drop NUMBER"))
 	}
 }
