@@ -1,6 +1,10 @@
 package core
 
-import "time"
+import (
+	"time"
+
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
+)
 
 const (
 	// maxClockOffset is the largest difference, in seconds, at which a relay accepts requests.
@@ -11,7 +15,8 @@ const (
 
 // ClockOffset returns how many seconds the home relay's clock is ahead of the endpoint's, according
 // to the last Date header since the endpoint was opened. known is false before the first one. A
-// difference of more than 300 seconds counts as 0.
+// difference of more than 300 seconds counts only if the relay has refused a request for its time.
+// The result is at most 300, so that a relay cannot make an old post seem new.
 func (e *Endpoint) ClockOffset() (seconds int64, known bool) {
 	if offset := e.clockOffset.Load(); offset != nil {
 		return *offset, true
@@ -19,15 +24,20 @@ func (e *Endpoint) ClockOffset() (seconds int64, known bool) {
 	return 0, false
 }
 
-func (e *Endpoint) noteRelayDate(date time.Time, took time.Duration) {
+func (e *Endpoint) noteRelayDate(date time.Time, took time.Duration, refusal error) {
 	now, err := e.now()
 	if err != nil || took > maxDateDelay {
 		return
 	}
 	// Both clocks have whole seconds, and the relay has read its own at some time during the request.
 	offset := date.Unix() - now
-	if offset <= 1 && offset >= -2-int64(took/time.Second) || max(offset, -offset) > maxClockOffset {
+	switch {
+	case max(offset, -offset) > maxClockOffset && !relayerr.ClockRefused(refusal): // the header may be a proxy's
+		e.clockOffset.CompareAndSwap(nil, new(int64))
+		return
+	case offset <= 1 && offset >= -2-int64(took/time.Second):
 		offset = 0
 	}
+	offset = min(offset, maxClockOffset)
 	e.clockOffset.Store(&offset)
 }

@@ -88,9 +88,9 @@ type Config struct {
 	// Heard, if not nil, is called whenever a stream delivers data, including
 	// heartbeats.
 	Heard func()
-	// HomeDate, if not nil, is called with the Date header of each response of the home relay, and
-	// with the time that the request has taken.
-	HomeDate func(date time.Time, took time.Duration)
+	// HomeDate, if not nil, is called with the Date header of each response of the home relay, the
+	// time that the request has taken, and the relay's refusal or nil.
+	HomeDate func(date time.Time, took time.Duration, refusal error)
 
 	testOnlyResolve dial.Resolver                                  // nil: the system's
 	testOnlyWait    func(ctx context.Context, seconds int64) error // nil: a timer
@@ -115,7 +115,7 @@ type Client struct {
 	wait          func(ctx context.Context, seconds int64) error
 	trace         func(Exchange)                 // may be nil
 	heard         func()                         // may be nil
-	homeDate      func(time.Time, time.Duration) // may be nil
+	homeDate      func(time.Time, time.Duration, error) // may be nil
 
 	batches *batchRoutes
 	rooms   *rooms

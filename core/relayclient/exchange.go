@@ -192,11 +192,6 @@ func (c *Client) attemptOnce(ctx context.Context, relay string, r request, now i
 		}
 		return nil, kept, err
 	}
-	if c.homeDate != nil && relay == c.home {
-		if date, err := http.ParseTime(res.Header.Get("Date")); err == nil {
-			c.homeDate(date, time.Since(begin))
-		}
-	}
 	if res.StatusCode != http.StatusOK {
 		defer res.Body.Close()
 		body := refusalBody(res)
@@ -204,6 +199,13 @@ func (c *Client) attemptOnce(ctx context.Context, relay string, r request, now i
 		if public := publicURL(body); public != "" && public != relay {
 			err = c.mayHaveMoved(relay, public, err)
 		}
+	}
+	if c.homeDate != nil && relay == c.home {
+		if date, invalid := http.ParseTime(res.Header.Get("Date")); invalid == nil {
+			c.homeDate(date, time.Since(begin), err)
+		}
+	}
+	if err != nil {
 		return nil, kept, err
 	}
 	return res, kept, nil
