@@ -47,6 +47,7 @@ const (
 	EntryShareFailed           = post.EntryShareFailed
 	EntrySkipped               = post.EntrySkipped
 	EntryFileRefused           = post.EntryFileRefused
+	NoLongerOwner              = post.NoLongerOwner
 	ReasonNotShown             = post.ReasonNotShown
 	MaxShare                   = post.MaxShare
 	ShareFailedFull            = post.ShareFailedFull

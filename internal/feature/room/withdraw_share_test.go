@@ -276,6 +276,33 @@ func TestTheUserIsToldOfAnUnconfirmedWithdrawal(t *testing.T) {
 	}
 }
 
+func TestAFormerOwnerIsToldOfARefusedWithdrawal(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	w := newWorld(t, 2)
+	team := w.team("ann", "cat", "bob")
+	ann, cat, bob := team[0], team[1], team[2]
+	p := bob.post("secret")
+	settle(team...)
+	ann.cutOff(w.relays[1])
+	ann.withdraw(p, bob)
+	ann.pull()
+	ann.handOver(bob)
+	settle(ann, bob)
+	bob.post("news")
+	settle(bob, cat)
+	cat.wantOwner(bob)
+
+	ann.cutOff("")
+	w.now.Add(hour)
+	ann.run()
+	settle(team...)
+	ann.wantHistory("withdrawn by ann", "post by bob", "unconfirmed by cat")
+	bob.withdraw(p, bob)
+	settle(team...)
+	cat.wantPosts("news")
+}
+
 func TestAWithdrawalThatOvertakesItsPostIsRemembered(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1)

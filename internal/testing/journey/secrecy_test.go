@@ -35,10 +35,12 @@ func (w *world) checkWithdrawals(holdings map[*person]holding) {
 			}
 			by := m.withdrawer
 			unconfirmed := regexp.MustCompile(`(?i)(confirm|withdr[ae]w.*waiting for|may still have).*\b` + p.name + `\b|\b` + p.name + `\b.*(confirm|may still have)`)
+			noLongerOwner := regexp.MustCompile(p.name + ` has not confirmed .* you no longer own the room`)
 			switch {
 			case w.happened(m.withdrawnAt, by, restore) && by.wasTold(m.withdrawnAt, mayBeMissing, "room read "+m.room):
 			case w.happened(m.withdrawnAt, p, oldLaptop) && p.wasTold(0, usedElsewhere, "status"):
 			case w.areSeparated(by, p) && by.wasTold(w.step, unconfirmed, "room read "+m.room+" --limit 0"):
+			case by != m.author && by.showRoom(m.room).Owner != by.id && by.wasTold(m.withdrawnAt, noLongerOwner, "room read "+m.room+" --limit 0"):
 			case w.happened(m.withdrawnAt, p, restore) && w.areSeparated(by, p) && p.wasTold(m.withdrawnAt, mayBeBack, "room read "+m.room+" --limit 0"):
 			case w.happened(m.withdrawnAt, p, restore):
 				w.report("secrecy", "a withdrawn post returns with a backup", "%s has %s, which %s has withdrawn", p, m.word, by)

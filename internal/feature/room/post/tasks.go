@@ -86,9 +86,26 @@ func (tx Tx) isOver(t queue.Task, last store.OutboxEntry) (bool, error) {
 	case t.ExpiresAt <= tx.Now:
 		return true, tx.noteUnconfirmed(t)
 	case state == store.Rejected:
-		return false, tx.queue().Shorten(t, tx.Now+queue.Lifetime)
+		return tx.onRejected(t)
 	}
 	return false, nil
+}
+
+// onRejected shortens a rejected task. It ends a withdrawal that needs the ownership which this
+// identity has passed on, because no later attempt can succeed.
+func (tx Tx) onRejected(t queue.Task) (over bool, err error) {
+	room, err := tx.Room(t.Room)
+	var body withdrawBody
+	if err == nil && t.Kind == withdrawType {
+		err = json.Unmarshal([]byte(t.Body), &body)
+	}
+	switch {
+	case err != nil:
+		return false, err
+	case body.As == asOwner && room.Owner != tx.Self:
+		return true, tx.noteFailure(t, Entry{Kind: EntryWithdrawalUnconfirmed, Ref: body.idIn(t.Room), Detail: NoLongerOwner})
+	}
+	return false, tx.queue().Shorten(t, tx.Now+queue.Lifetime)
 }
 
 // isOverdueWithdrawal reports whether a withdrawal has been repeated for [queue.Lifetime] and has

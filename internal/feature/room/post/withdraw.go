@@ -27,6 +27,10 @@ const EntryWithdrawn EntryKind = "withdrawn"
 // that this identity has stopped repeating it. Its Ref is the post's ID.
 const EntryWithdrawalUnconfirmed EntryKind = "withdrawal_unconfirmed"
 
+// NoLongerOwner is the Detail of an [EntryWithdrawalUnconfirmed] if the member has refused the
+// withdrawal after this identity transferred the room.
+const NoLongerOwner = "no_longer_owner"
+
 // maxEarlyWithdrawals limits the stored withdrawals of one sender whose posts have not arrived.
 const maxEarlyWithdrawals = 1000
 
