@@ -35,7 +35,9 @@ func send(c call) { c.who.write(c.newMessage(), false, c.typeLine) }
 
 func sendFile(c call) {
 	c.who.writeFile(c.args["{new}"]+".txt", "the content of "+c.args["{new}"])
-	send(c)
+	m := c.newMessage()
+	m.isFile = true
+	c.who.write(m, false, c.typeLine)
 }
 
 func isReceived(c call) bool { return c.earlier.author != c.who }
@@ -92,7 +94,8 @@ func messageActions() [][]*action {
 	}, {
 		{line: "{who}$ ace send {room} --file ~/{new}.txt", weight: 4, when: isMember, run: sendFile},
 		{line: "{who}$ ace send team/{other} --file ~/{new}.txt", weight: 2, when: haveMet, run: sendFile},
-		{line: "{who}$ ace file list && ace file show <{word}> && ace file save <{word}> -o -", weight: 1},
+		{line: "{who}$ ace file list && ace file show <{word}> && ace file save <{word}> -o ~/saved --force", weight: 2,
+			when: func(c call) bool { return c.earlier.isFile }},
 	}, {
 		{line: "{who} writes {new} to {room} on the page", weight: 2, uses: "web", when: isMember, run: func(c call) {
 			c.who.write(c.newMessage(), false, func() bool { return c.who.postOnPage(c.room, c.args["{new}"]) })
@@ -113,7 +116,7 @@ func messageActions() [][]*action {
 		{line: "{who}$ ace outbox list && ace outbox show <{word}> && ace trace <{word}>", weight: 1, when: isOwn},
 		{line: "{who}$ ace outbox retry <{word}>", weight: 1, when: isOwn},
 		{line: "{who}$ ace outbox abandon <{word}> --yes", weight: 1, when: isOwn, run: abandon},
-		{line: "{who}$ ace file cancel <{word}> --yes", weight: 1, when: isOwn, run: abandon},
+		{line: "{who}$ ace file cancel <{word}> --yes", weight: 2, when: func(c call) bool { return isOwn(c) && c.earlier.isFile }, run: abandon},
 		{line: "{who}$ ace inbox prune --older-than 14d --yes && ace outbox prune --older-than 14d --yes", weight: 1,
 			when: func(c call) bool { return c.w.happened(0, nil, absence) }, run: removeAll},
 	}}
@@ -214,7 +217,7 @@ func roomActions() [][]*action {
 			if c.who.run("room", "invite", c.room, c.other.id, "--no-wait").ok() {
 				c.other.run("pull")
 				c.other.seat(c.room).ask()
-				c.other.run("room", "accept", c.room, "--display-name", c.other.name, "--no-wait")
+				c.other.run("room", "accept", c.room, "--display-name", c.other.name)
 				admit(c)
 			}
 		}},

@@ -126,9 +126,14 @@ func (w *world) checkMissingCopy(m *message, to *person, state string) {
 }
 
 // lacksIntroducer reports whether an ended contact has left no member who can introduce a
-// post's author to an addressee.
+// post's author to an addressee. A member without contact to the owner learns of no newcomer.
 func (w *world) lacksIntroducer(m *message, to *person) bool {
-	return m.room != "" && w.happened(0, nil, endContact) && !slices.ContainsFunc(w.people, func(p *person) bool {
-		return p != m.author && p != to && p.seat(m.room).asked && !w.areSeparated(p, m.author) && !w.areSeparated(p, to)
+	if m.room == "" || !w.happened(0, nil, endContact) {
+		return false
+	}
+	needed := []*person{m.author, to, w.person(m.author.showRoom(m.room).Owner)}
+	return !slices.ContainsFunc(w.people, func(p *person) bool {
+		return p != m.author && p != to && p.seat(m.room).asked &&
+			!slices.ContainsFunc(needed, func(other *person) bool { return other != p && w.areSeparated(p, other) })
 	})
 }

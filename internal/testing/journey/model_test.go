@@ -21,7 +21,8 @@ type message struct {
 	author *person
 	room   string  // "" for a direct message
 	to     *person // the recipient of a direct message
-	id     string  // the ID that the author was shown; "" if the message was refused
+	isFile bool
+	id     string // the ID that the author was shown; "" if the message was refused
 
 	wakes    *person // whom a post mentions or answers
 	wakesAll bool

@@ -122,6 +122,8 @@ func (w *world) execute(m *machine, c *process) int {
 	})
 }
 
+var unparsed = regexp.MustCompile(`unknown flag|has no command|hint: usage:`)
+
 // start runs a process on the person's machine, and checks what it prints.
 func (p *person) start(c *process) result {
 	began := time.Now()
@@ -130,6 +132,9 @@ func (p *person) start(c *process) result {
 	p.w.log("%s$ %s  [status %d, %v]\n%.3000s%s", p, line, r.status, time.Since(began).Round(time.Millisecond), r.out, r.err)
 	if r.status == apperr.ExitBug {
 		p.w.report("advice", "a command reports a bug", "%s$ %s\n%s", p, line, r.err)
+	}
+	if r.status == apperr.ExitUsage && unparsed.MatchString(r.err) {
+		p.w.t.Errorf("an action has typed a command that does not parse: %s\n%s", line, r.err)
 	}
 	p.checkSecrecy(line, r.out+r.err)
 	if !c.piped {
