@@ -113,8 +113,8 @@ type Client struct {
 	timeout       time.Duration
 	idle          time.Duration
 	wait          func(ctx context.Context, seconds int64) error
-	trace         func(Exchange)                 // may be nil
-	heard         func()                         // may be nil
+	trace         func(Exchange)                        // may be nil
+	heard         func()                                // may be nil
 	homeDate      func(time.Time, time.Duration, error) // may be nil
 
 	batches *batchRoutes
