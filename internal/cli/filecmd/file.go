@@ -51,7 +51,7 @@ func newListCmd(a *command.Invocation) *cobra.Command {
 		}
 		list := fileList{}
 		for _, f := range all {
-			list = append(list, newFileResult(f))
+			list = append(list, newFileResult(f, a.RunByAgent()))
 		}
 		return a.PrintList(list, len(list), failEmpty)
 	})
@@ -64,7 +64,7 @@ func newShowCmd(a *command.Invocation) *cobra.Command {
 		Long:  "Show what is known about a file. The sender chose its name, type and caption.",
 	}
 	return a.Leaf(c, 1, 1, []any{fileResult{}}, withFile(a, func(_ context.Context, _ *app.Session, f core.File) error {
-		return a.Print(newFileResult(f))
+		return a.Print(newFileResult(f, a.RunByAgent()))
 	}))
 }
 
@@ -81,7 +81,11 @@ yet, and the result names each member.`,
 	}
 	return a.Leaf(c, 1, 1, []any{cancelResult{}}, withFile(a, func(ctx context.Context, s *app.Session, f core.File) error {
 		if f.State == core.StateReceived || f.State == core.StateQuarantined || f.State == core.StateDelivered {
-			return apperr.Hintf(apperr.Usagef("the file has already arrived"), "to delete it here: ace trash delete %s", f.MessageID)
+			hint := "to delete it here: ace trash delete " + f.MessageID
+			if f.State == core.StateQuarantined {
+				hint = "your policy withheld it; see ace quarantine list"
+			}
+			return apperr.Hintf(apperr.Usagef("the file has already arrived"), "%s", hint)
 		}
 		ctx, cancel := a.Deadline(ctx)
 		defer cancel()
@@ -89,7 +93,7 @@ yet, and the result names each member.`,
 		if err != nil {
 			return err
 		}
-		return a.Print(newCancelResult(cancelled))
+		return a.Print(newCancelResult(cancelled, a.RunByAgent()))
 	}))
 }
 

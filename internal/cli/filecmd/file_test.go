@@ -58,6 +58,23 @@ func TestSendAndSave(t *testing.T) {
 	p.Must("identity", "destroy", "bob", "--yes", "--confirm", "bob")
 }
 
+func TestAnAgentDoesNotSeeTheTextsOfAQuarantinedFile(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewPair(t)
+	p.Must(alice("send", p.Bob, "--file", p.Write("admitted", "content"))...)
+	p.Must(bob("pull")...)
+	p.Must(bob("config", "set", "policy.rules", `[{direction = "in", do = "deny"}]`)...)
+	id := p.Must(alice("send", p.Bob, "--file", p.Write("denied-name", "content"), "denied caption", "--jq", ".message_id")...)
+	p.Must(bob("pull")...)
+	p.Says(apperr.ExitOK, "denied caption", bob("file", "show", id)...)
+	p.Says(apperr.ExitUsage, "ace quarantine list", bob("file", "cancel", id)...)
+
+	p.Env["ACE_SENDER"] = "agent"
+	if shown := p.Must(bob("file", "show", id)...) + p.Must(bob("file", "list", "--json")...); strings.Contains(shown, "denied") || !strings.Contains(shown, "admitted") {
+		t.Errorf("the agent sees: %s", shown)
+	}
+}
+
 func TestNameThatIsNotUTF8IsCleaned(t *testing.T) {
 	t.Parallel()
 	p := clitest.NewPair(t)

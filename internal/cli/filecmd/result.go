@@ -37,7 +37,9 @@ type fileTexts struct {
 	Caption   *string `json:"caption"`
 }
 
-func newFileResult(f core.File) fileResult {
+// newFileResult omits a sender's texts for an agent until the policy has admitted the file, which
+// happens when all of it has arrived.
+func newFileResult(f core.File, forAgent bool) fileResult {
 	r := fileResult{
 		MessageID: f.MessageID, Direction: "in", Peer: f.Peer, PeerName: view.OrNull(f.PeerName), State: f.State, Code: view.OrNull(f.Code),
 		Size: f.Size, Done: f.Done, SHA256: view.OrNull(f.SHA256), StartedAt: f.StartedAt, Stored: f.Stored, RoomFields: view.RoomFields{Room: f.Room, RoomID: f.RoomID, PostID: f.PostID},
@@ -46,6 +48,8 @@ func newFileResult(f core.File) fileResult {
 	}
 	if f.Outgoing {
 		r.Direction = "out"
+	} else if forAgent && f.State != core.StateReceived {
+		r.Untrusted = fileTexts{}
 	}
 	return r
 }
@@ -99,8 +103,8 @@ type cancelledCopy struct {
 	RecipientCanGet string  `json:"recipient_can_get"`
 }
 
-func newCancelResult(c files.Cancelled) cancelResult {
-	r := cancelResult{fileResult: newFileResult(c.File), RecipientCanGet: view.OrNull(string(c.Access))}
+func newCancelResult(c files.Cancelled, forAgent bool) cancelResult {
+	r := cancelResult{fileResult: newFileResult(c.File, forAgent), RecipientCanGet: view.OrNull(string(c.Access))}
 	for _, member := range c.Copies {
 		r.Members = append(r.Members, cancelledCopy{member.Peer, view.OrNull(member.PeerName), member.State, string(member.Access)})
 	}

@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// showsQuarantine matches the commands that show a person what is quarantined, and say so.
+var showsQuarantine = regexp.MustCompile(`^ace (quarantine|file list|file show)`)
+
 // checkSecrecy checks an output for the person. It may repeat the words of the request.
 func (p *person) checkSecrecy(request, text string) {
 	for _, word := range words(text) {
@@ -20,7 +23,7 @@ func (p *person) checkSecrecy(request, text string) {
 			p.w.report("secrecy", "an approved post reaches a member that was not shown", "%s sees %s in %s", p, word, request)
 		case !m.entitled[p]:
 			p.w.report("secrecy", "a message reaches somebody who is not entitled to it", "%s sees %s in %s", p, word, request)
-		case isQuarantined && m.step > since && !m.sharedWith[p] && !strings.HasPrefix(request, "ace quarantine"):
+		case isQuarantined && m.step > since && !m.sharedWith[p] && !showsQuarantine.MatchString(request):
 			p.w.report("secrecy", "a quarantined message is shown", "%s sees %s in %s", p, word, request)
 		}
 	}
