@@ -113,10 +113,10 @@ func readProfiles(r *wire.Reader) []Profile {
 // checkTimes checks the field rules that depend on the clock (04#fields).
 func (a *PublishedAgent) checkTimes(now int64) error {
 	if err := checkIssued(a.IssuedAt, now); err != nil {
-		return fmt.Errorf("descriptor.%w", err)
+		return fmt.Errorf("the published keys are %w", err)
 	}
 	if now >= a.ExpiresAt {
-		return fmt.Errorf("descriptor.expiresAt: expired at %s", span.UTC(a.ExpiresAt))
+		return fmt.Errorf("the published keys expired at %s (expiresAt)", span.UTC(a.ExpiresAt))
 	}
 	return nil
 }

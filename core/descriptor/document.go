@@ -139,7 +139,7 @@ func issueTime(id *kel.Identity, now, previous int64) (int64, error) {
 // 04#card-record).
 func checkIssued(issuedAt, now int64) error {
 	if issuedAt > now+wire.TimestampWindowSeconds {
-		return fmt.Errorf("issuedAt: more than %d seconds in the future; check both clocks", wire.TimestampWindowSeconds)
+		return fmt.Errorf("dated more than %d seconds in the future (issuedAt); check both clocks", wire.TimestampWindowSeconds)
 	}
 	return nil
 }
