@@ -48,7 +48,7 @@ func cardShapeAt(v wire.Value, now int64, policy wire.URLPolicy) (*CardBundle, e
 		return nil, err
 	}
 	if err := checkIssued(b.IssuedAt, now); err != nil {
-		return nil, fmt.Errorf("card record.%w", err)
+		return nil, fmt.Errorf("the card is %w", err)
 	}
 	return b, nil
 }
