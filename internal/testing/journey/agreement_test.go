@@ -161,7 +161,7 @@ func (w *world) checkMembersAgree() {
 				if w.happened(0, a, endContact) || w.happened(0, b, endContact) || w.endedContactWith(a) || w.endedContactWith(b) {
 					continue
 				}
-				if b.hasLostRoom(room) {
+				if b.hasLostRoom(room) || a.hasUsedOldLaptop() || b.hasUsedOldLaptop() {
 					continue
 				}
 				warns := func(p *person) bool { return p.wasTold(w.step, membersDiffer, "room show "+room) }
@@ -171,6 +171,12 @@ func (w *world) checkMembersAgree() {
 			}
 		}
 	}
+}
+
+// hasUsedOldLaptop reports whether the person's old laptop has taken packets, which may have held a
+// change of members, and the person was warned. The next post brings that change to the new laptop.
+func (p *person) hasUsedOldLaptop() bool {
+	return p.w.happened(0, p, oldLaptop) && p.wasTold(0, usedElsewhere, "status")
 }
 
 // hasLostRoom reports whether the person lacks a room for a cause that only a new link repairs, was
