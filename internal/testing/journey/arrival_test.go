@@ -126,12 +126,17 @@ func (w *world) checkMissingCopy(m *message, to *person, state string) {
 }
 
 // lacksIntroducer reports whether an ended contact has left no member who can introduce a
-// post's author to an addressee. A member without contact to the owner learns of no newcomer.
+// post's author to an addressee. A member without contact to the owner learns of no newcomer,
+// and a newcomer without that contact never enters the room.
 func (w *world) lacksIntroducer(m *message, to *person) bool {
 	if m.room == "" || !w.happened(0, nil, endContact) {
 		return false
 	}
-	needed := []*person{m.author, to, w.person(m.author.showRoom(m.room).Owner)}
+	owner := w.person(m.author.showRoom(m.room).Owner)
+	if w.areSeparated(to, owner) && to.showRoom(m.room).ID == "" {
+		return true
+	}
+	needed := []*person{m.author, to, owner}
 	return !slices.ContainsFunc(w.people, func(p *person) bool {
 		return p != m.author && p != to && p.seat(m.room).asked &&
 			!slices.ContainsFunc(needed, func(other *person) bool { return other != p && w.areSeparated(p, other) })
