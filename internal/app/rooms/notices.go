@@ -84,6 +84,9 @@ func (r Service) Announce(ctx context.Context, entries []Entry) (lines []string)
 		in, _, _ := r.s.Rooms().Find(ctx, e.Room.ID) // the caller's own work reports a failing store
 		switch joined := e.Kind == room.EntryJoined; {
 		case e.IsAbsence(): // one notice covers all rooms and the private messages
+			if hint := r.Hint(ctx, e); hint != "" {
+				lines = append(lines, hint)
+			}
 			continue
 		case joined && e.Member.Own && in.State == room.Joined:
 			lines = append(lines, r.Welcome(ctx, in, in.Name)...)

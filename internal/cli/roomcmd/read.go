@@ -102,6 +102,11 @@ func readRoom(ctx context.Context, a *command.Invocation, s *app.Session, typed 
 	} else if absence != "" {
 		a.Warn("%s", absence)
 	}
+	if i := slices.IndexFunc(page.Entries, func(e rooms.Entry) bool { return e.Kind == room.EntryRestored }); i >= 0 {
+		if hint := service.Hint(ctx, page.Entries[i]); hint != "" {
+			a.Say("%s", hint)
+		}
+	}
 	err = changes.Show(ctx, func(fetched []rooms.Entry) error {
 		for _, e := range fetched {
 			if !e.IsAbsence() && !slices.ContainsFunc(page.Entries, func(shown rooms.Entry) bool { return shown.Cursor == e.Cursor }) {

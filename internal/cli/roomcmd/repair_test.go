@@ -2,6 +2,7 @@ package roomcmd_test
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
@@ -36,6 +37,27 @@ func (s team) backup(name string) (restore func() string) {
 		s.run(who + " identity backup restore --yes " + file)
 		return who
 	}
+}
+
+func TestAnOwnerWhoseBackupHasNoOtherMember(t *testing.T) {
+	testsize.Long(t)
+	const warning = "may be missing from its members, and then needs a new link"
+	s := newTeam(t)
+	s.form("1")
+	restore := s.backup("ann")
+	s.run("bob join --yes --no-wait " + s.run("ann room invite team --no-wait"))
+	s.pull("ann", "bob", "ann")
+	ann := restore()
+	s.run(ann + " publish")
+	s.says(0, warning, ann+" pull")
+	if out := s.atTerminal(ann + " room read team"); !strings.Contains(out, warning) {
+		t.Errorf("the timeline lacks the warning: %s", out)
+	}
+
+	s.run("bob join --yes --no-wait " + s.run(ann+" room invite team --people 2 --no-wait"))
+	s.pull(ann, "bob", ann)
+	s.run(ann + " send team again")
+	s.says(0, "again", "bob room read team")
 }
 
 func TestAMemberWhoHasLostItsDataGetsANewLink(t *testing.T) {

@@ -39,6 +39,7 @@ const (
 	EntryRemoved               = post.EntryRemoved
 	EntryGone                  = post.EntryGone
 	EntryOwner                 = post.EntryOwner
+	EntryRestored              = post.EntryRestored
 	EntryWithdrawn             = post.EntryWithdrawn
 	EntryWithdrawalUnconfirmed = post.EntryWithdrawalUnconfirmed
 	EntryWithdrawalReported    = post.EntryWithdrawalReported

@@ -164,6 +164,9 @@ func (w *world) checkMembersAgree() {
 				if b.hasLostRoom(room) || a.hasUsedOldLaptop() || b.hasUsedOldLaptop() {
 					continue
 				}
+				if w.person(mine.Owner) == b && !theirs.has(a) && w.happened(0, b, restore) && b.wasTold(0, lacksLaterMember, "room read "+room) {
+					continue
+				}
 				warns := func(p *person) bool { return p.wasTold(w.step, membersDiffer, "room show "+room) }
 				if !w.happened(0, nil, restore) || !warns(a) && !warns(b) {
 					w.report("agreement", "members disagree about a room", "%s: %s has %s, but %s has %s", room, a, w.describe(mine), b, w.describe(theirs))

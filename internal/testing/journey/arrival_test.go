@@ -7,11 +7,12 @@ import (
 
 // The warnings that an exception to a promise requires.
 var (
-	mayBeMissing  = regexp.MustCompile(`(?i)may (be missing|still (come|arrive)|have expired)`)
-	mayBeBack     = regexp.MustCompile(`withdrawn.* may be back`)
-	needsNewLink  = regexp.MustCompile(`You have not joined .* Ask its owner for a new link`)
-	notConnected  = regexp.MustCompile(`not connected yet`)
-	usedElsewhere = regexp.MustCompile(`(?i)(in use|used|published).* (another|other) (machine|installation)|(another|other) (machine|installation).* (uses|published)`)
+	mayBeMissing     = regexp.MustCompile(`(?i)may (be missing|still (come|arrive)|have expired)`)
+	mayBeBack        = regexp.MustCompile(`withdrawn.* may be back`)
+	needsNewLink     = regexp.MustCompile(`You have not joined .* Ask its owner for a new link`)
+	lacksLaterMember = regexp.MustCompile(`after your backup was made may be missing from its members`)
+	notConnected     = regexp.MustCompile(`not connected yet`)
+	usedElsewhere    = regexp.MustCompile(`(?i)(in use|used|published).* (another|other) (machine|installation)|(another|other) (machine|installation).* (uses|published)`)
 )
 
 // holding is what a person has at the end of a journey.
