@@ -147,15 +147,13 @@ func (p *ptyProcess) seeRaw(pattern string) *ptyProcess {
 	return p
 }
 
-// confirm answers a question with "y". A question ignores keys at first, so the key
-// is repeated until the result appears.
+// confirm answers a question that has been drawn with "y". A question ignores keys for its first
+// 150 ms, so confirm lets that time pass. A repeated key could remove the result before it is drawn.
 func (p *ptyProcess) confirm(result string) *ptyProcess {
 	p.Helper()
-	for deadline := time.Now().Add(clitest.Timeout); !strings.Contains(p.recent(), result) && time.Now().Before(deadline); {
-		_, err := p.master.WriteString("y")
-		must(p, err)
-		time.Sleep(100 * time.Millisecond)
-	}
+	time.Sleep(200 * time.Millisecond)
+	_, err := p.master.WriteString("y")
+	must(p, err)
 	return p.see(result)
 }
 
