@@ -33,7 +33,7 @@ func (e *Endpoint) noteRelayDate(date time.Time, took time.Duration, refusal err
 	offset := date.Unix() - now
 	switch {
 	case max(offset, -offset) > maxClockOffset && !relayerr.ClockRefused(refusal): // the header may be a proxy's
-		e.clockOffset.CompareAndSwap(nil, new(int64))
+		e.clockOffset.CompareAndSwap(nil, new(int64)) // keeps an earlier offset, and otherwise stores 0
 		return
 	case offset <= 1 && offset >= -2-int64(took/time.Second):
 		offset = 0
