@@ -2,6 +2,7 @@ package rooms
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -61,6 +62,18 @@ func (r Service) AbsenceBeside(ctx context.Context, in room.Room, shown []Entry)
 		}
 	}
 	return strings.Join(sentences, " ")
+}
+
+// howToGetMembersBack advises an owner whose backup lacks the other members of a room. It returns "" once the
+// room lists a member from before the restore, because that member tells the owner of all others.
+func (r Service) howToGetMembersBack(ctx context.Context, restored Entry) string {
+	in, _, _ := r.s.Rooms().Find(ctx, restored.Room.ID) // it is only advice
+	isEarlier := func(m room.Member) bool { return m.ACEID != in.Owner && m.JoinedAt < restored.At }
+	if in.State != room.Joined || in.Owner != r.s.ACEID() || slices.ContainsFunc(in.Present(), isEarlier) {
+		return ""
+	}
+	return fmt.Sprintf("If anybody joined %s after your backup was made, they are missing from its members and get no posts from you or from newcomers. "+
+		"They return after one of them posts there, or with a new link: %s", in.Name, r.s.Command("room invite "+in.Name))
 }
 
 // isSameReturn reports whether a and b end together. An entry may start earlier, because it covers several absences.

@@ -133,11 +133,8 @@ func (r Service) Hint(ctx context.Context, e Entry) string {
 		return r.howToGetCodes(ctx, e.Room.Name)
 	case e.Kind == room.EntryShared && e.Details.Other == r.s.ACEID():
 		return "To read them: " + r.s.Command("room read "+e.Room.Name)
-	case e.Kind == room.EntryRestored: // only a member that is in the backup can tell the owner of later ones
-		if in, _, _ := r.s.Rooms().Find(ctx, e.Room.ID); in.State == room.Joined && in.Owner == r.s.ACEID() {
-			return fmt.Sprintf("Somebody who joined %s after your backup was made may be missing from its members, and then needs a new link: %s",
-				in.Name, r.s.Command("room invite "+in.Name))
-		}
+	case e.Kind == room.EntryRestored:
+		return r.howToGetMembersBack(ctx, e)
 	}
 	return ""
 }

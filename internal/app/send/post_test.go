@@ -161,11 +161,11 @@ func TestPostsThatAreRefused(t *testing.T) {
 	post := sendTo(t, ann, text("team", "first"))
 	ann.CreateRoom("empty")
 	for part, r := range map[string]send.Request{
-		"has no threads":         {To: "team", ThreadID: "topic"},
-		"belongs to a post":      {To: "team/bob", ThreadID: post.ThreadID},
-		"no agents of its own":   {To: "team+backend"},
-		"nobody else has joined": {To: "empty"},
-		"not a post in that":     {To: "empty", Answers: send.Answered{MessageID: post.MessageID, ThreadID: post.ThreadID}},
+		"has no threads":           {To: "team", ThreadID: "topic"},
+		"belongs to a post":        {To: "team/bob", ThreadID: post.ThreadID},
+		"no agents of its own":     {To: "team+backend"},
+		"it lists no other member": {To: "empty"},
+		"not a post in that":       {To: "empty", Answers: send.Answered{MessageID: post.MessageID, ThreadID: post.ThreadID}},
 	} {
 		r.Body = post.Body
 		_, err := tryTo(t, ann, r)

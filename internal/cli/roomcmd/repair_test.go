@@ -41,23 +41,43 @@ func (s team) backup(name string) (restore func() string) {
 
 func TestAnOwnerWhoseBackupHasNoOtherMember(t *testing.T) {
 	testsize.Long(t)
-	const warning = "may be missing from its members, and then needs a new link"
-	s := newTeam(t)
-	s.form("1")
-	restore := s.backup("ann")
-	s.run("bob join --yes --no-wait " + s.run("ann room invite team --no-wait"))
-	s.pull("ann", "bob", "ann")
-	ann := restore()
-	s.run(ann + " publish")
-	s.says(0, warning, ann+" pull")
-	if out := s.atTerminal(ann + " room read team"); !strings.Contains(out, warning) {
-		t.Errorf("the timeline lacks the warning: %s", out)
+	t.Parallel()
+	const warning = "they are missing from its members"
+	for name, repair := range map[string]func(s team, ann string){
+		"new link": func(s team, ann string) {
+			s.run("bob join --yes --no-wait " + s.run(ann+" room invite team --people 2 --no-wait"))
+			s.pull(ann, "bob", ann)
+		},
+		"post": func(s team, ann string) {
+			s.run("bob send team hello")
+			for range 6 { // bob first repeats the post, and then renews the contact that ann's backup lacks
+				s.Ahead.Add(45)
+				s.pull(ann, "bob")
+			}
+			s.pull(ann)
+			if out := s.atTerminal(ann + " room read team"); strings.Contains(out, warning) {
+				s.T.Errorf("the warning stays after the repair: %s", out)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newTeam(t)
+			s.form("1")
+			restore := s.backup("ann")
+			s.run("bob join --yes --no-wait " + s.run("ann room invite team --no-wait"))
+			s.pull("ann", "bob", "ann")
+			s.Ahead.Add(10)
+			ann := restore()
+			s.run(ann + " publish")
+			s.says(0, warning, ann+" pull")
+			if out := s.atTerminal(ann + " room read team"); !strings.Contains(out, warning) {
+				t.Errorf("the timeline lacks the warning: %s", out)
+			}
+			repair(s, ann)
+			s.run(ann + " send team again")
+			s.says(0, "again", "bob room read team")
+		})
 	}
-
-	s.run("bob join --yes --no-wait " + s.run(ann+" room invite team --people 2 --no-wait"))
-	s.pull(ann, "bob", ann)
-	s.run(ann + " send team again")
-	s.says(0, "again", "bob room read team")
 }
 
 func TestAMemberWhoHasLostItsDataGetsANewLink(t *testing.T) {

@@ -164,7 +164,7 @@ func (w *world) checkMembersAgree() {
 				if b.hasLostRoom(room) || a.hasUsedOldLaptop() || b.hasUsedOldLaptop() {
 					continue
 				}
-				if w.person(mine.Owner) == b && !theirs.has(a) && w.happened(0, b, restore) && b.wasTold(0, lacksLaterMember, "room read "+room) {
+				if w.person(mine.Owner) == b && w.ownerHasForgotten(a, room) {
 					continue
 				}
 				warns := func(p *person) bool { return p.wasTold(w.step, membersDiffer, "room show "+room) }
@@ -174,6 +174,13 @@ func (w *world) checkMembersAgree() {
 			}
 		}
 	}
+}
+
+// ownerHasForgotten reports whether the owner of a member's room lacks that member, because it has
+// restored a backup without any other member, and was warned. The member's next post repairs that.
+func (w *world) ownerHasForgotten(member *person, room string) bool {
+	owner := w.person(member.showRoom(room).Owner)
+	return owner != nil && w.happened(0, owner, restore) && !owner.showRoom(room).has(member) && owner.wasTold(0, lacksLaterMember, "room read "+room)
 }
 
 // hasUsedOldLaptop reports whether the person's old laptop has taken packets, which may have held a

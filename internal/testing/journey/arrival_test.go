@@ -10,7 +10,7 @@ var (
 	mayBeMissing     = regexp.MustCompile(`(?i)may (be missing|still (come|arrive)|have expired)`)
 	mayBeBack        = regexp.MustCompile(`withdrawn.* may be back`)
 	needsNewLink     = regexp.MustCompile(`You have not joined .* Ask its owner for a new link`)
-	lacksLaterMember = regexp.MustCompile(`after your backup was made may be missing from its members`)
+	lacksLaterMember = regexp.MustCompile(`after your backup was made, they are missing from its members`)
 	notConnected     = regexp.MustCompile(`not connected yet`)
 	usedElsewhere    = regexp.MustCompile(`(?i)(in use|used|published).* (another|other) (machine|installation)|(another|other) (machine|installation).* (uses|published)`)
 )
@@ -116,7 +116,7 @@ func (w *world) checkMissingCopy(m *message, to *person, state string) {
 		}
 	case "": // the author has no copy for this addressee
 		lostByAuthor := m.deleted[m.author] || w.happened(m.step, m.author, restore) && m.author.wasTold(m.step, mayBeMissing, "status", "room read team")
-		if !separated && !lostByAuthor {
+		if !separated && !lostByAuthor && !(m.room != "" && w.ownerHasForgotten(to, m.room)) {
 			w.report("arrival", "a message is lost, and its author is not told", "%s of %s to %s", m.word, m.author, to)
 		}
 	default: // the author sees that it waits

@@ -33,7 +33,7 @@ func ParsePost(messageType, threadID string) (Post, bool) {
 // The causes for which [Posts.NewPost] refuses.
 var (
 	ErrOwnerRefused = errors.New("you have blocked or revoked its owner, so you do not learn who joins or is removed")
-	ErrAlone        = errors.New("nobody else has joined")
+	ErrAlone        = errors.New("it lists no other member")
 )
 
 // Draft is a post that is ready to be queued: one message for each recipient, all with the
