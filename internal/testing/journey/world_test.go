@@ -170,7 +170,8 @@ func (w *world) finish() {
 // settle lets everybody run ace at growing intervals, until the promises that need time hold.
 func (w *world) settle() {
 	before := len(w.violations)
-	pauses := []int64{2 * minute, 2 * hour, day, 2 * day, 5 * day}
+	// A peer may need a week to notice a recovery (06#receive-pipeline step 3). A file then needs more rounds.
+	pauses := []int64{2 * minute, 2 * hour, day, 2 * day, 5 * day, 2 * minute}
 	if w.happened(0, nil, endContact, departure) { // a withdrawal counts as unconfirmed after 30 days
 		pauses = append(pauses, slices.Repeat([]int64{6 * day}, 5)...)
 	}
