@@ -38,21 +38,17 @@ func (s *Service) foreignDescriptor(tx *store.Tx, served []wire.Value, now int64
 	return issuedAt, nil
 }
 
-// noteOtherInstallation records a foreign descriptor before it is replaced. A forced publication
-// is the owner's choice of this installation, and ends a warning that is already recorded.
+// noteOtherInstallation records a foreign descriptor before it is replaced. The owner's choice of
+// this installation ends the warning, but still counts as a change that the rooms act on.
 func (p *Publication) noteOtherInstallation(tx *store.Tx, served []wire.Value) error {
 	found, err := p.foreignDescriptor(tx, served, p.now)
-	if err != nil || found == 0 && !p.force {
+	if err == nil && found != 0 && p.after == 0 { // an import states what was published before
+		err = tx.SetOtherInstallation(found)
+	}
+	if err != nil || !p.chosen {
 		return err
 	}
-	known, err := OtherInstallation(tx, p.now)
-	if err != nil {
-		return err
-	}
-	if p.force && known != 0 || p.after > 0 { // an import states what was published before
-		found = 0
-	}
-	return tx.SetOtherInstallation(found)
+	return tx.SetOtherInstallation(0)
 }
 
 // FindOtherInstallation asks the relays for a descriptor that another installation has published,

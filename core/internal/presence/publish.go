@@ -41,6 +41,7 @@ func (s *Service) Publish(ctx context.Context, o PublishOptions) (Published, err
 	}
 	p := s.Begin(now)
 	p.force, p.newPrekey, p.after = o.Force, o.Prekey, o.After
+	p.chosen = o.Force && !o.Unasked
 	err = p.publish(ctx, o)
 	return p.done, err
 }
@@ -98,6 +99,7 @@ type Publication struct {
 	*Service
 	now       int64
 	force     bool
+	chosen    bool // the owner has asked for a forced publication, and thereby keeps this installation
 	newPrekey bool
 	after     int64 // PublishOptions.After
 

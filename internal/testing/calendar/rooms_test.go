@@ -392,6 +392,18 @@ func TestBothInstallationsSayThatTheOtherIsInUse(t *testing.T) {
 	wantCount(t, "the status after the choice", moved.must("status"), elsewhere, 0)
 }
 
+func TestOnlyTheOwnersChoiceEndsTheWarningOfAnotherInstallation(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	old := newWorld(t).add("bob", false)
+	moved := old.move()
+	old.must("status")
+	old.must("pair", "ann", "--no-wait") // it publishes by force
+	wantCount(t, "the status of the old one", old.must("status"), elsewhere, 1)
+	moved.must("publish", "--force") // before it has warned
+	wantCount(t, "the status of the new one", moved.must("status"), elsewhere, 0)
+}
+
 func TestWithdrawalThatTheOldMachineOpensReachesTheNewOne(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
