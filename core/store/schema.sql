@@ -1003,7 +1003,7 @@ END;
 -- token names the API token that wrote the post, or is ''. earlier is 1 if this identity has
 -- entered the post's room again since it wrote the post. roster is the number of the author's
 -- roster, or 0. clock_offset is how far the relay's clock was ahead of this machine's when it
--- wrote an own post, or NULL if that was unknown.
+-- wrote an own post, or at the next contact with the relay. It is NULL until then.
 CREATE TABLE post (
   id         TEXT PRIMARY KEY,
   room       TEXT NOT NULL,

@@ -86,6 +86,30 @@ func TestARestoredOwnerDoesNotShareWhatItHasWithdrawn(t *testing.T) {
 	ann.wantHistory("post by ann", "withdrawn by ann", "post by bob", "reported by cat", "post by ann", "ann shared 2 with dan")
 }
 
+func TestAPostWrittenOfflineKeepsItsCorrectionOnceTheClockIsSet(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	w := newWorld(t, 1)
+	team := w.team("ann", "bob")
+	ann, bob, dan := team[0], team[1], w.add("dan")
+	w.now.Add(300)
+	restart := func(offset int64) {
+		w.must(bob.Close())
+		bob.config.Clock = func() int64 { return w.now.Load() + offset }
+		bob.open()
+	}
+	restart(120)
+	bob.post("before") // it is queued before any request
+	settle(bob, ann)
+	w.now.Add(5)
+	dan.join(ann.link(1))
+	ann.pull()
+	restart(0)
+	settle(dan, ann, bob)
+	ann.wantPosts("before")
+	dan.wantPosts()
+}
+
 func TestAWrongClockDoesNotChangeWhatANewcomerGets(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()

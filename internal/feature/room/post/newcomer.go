@@ -24,12 +24,35 @@ func (tx Tx) RelayNow() int64 {
 	return tx.Now + offset
 }
 
-// recordClockOffset stores the correction for the time of a new post, if it is known.
+// firstUncorrected names the counter with the rowid of the first own post that awaits its correction.
+const firstUncorrected = "first_uncorrected_post"
+
+// recordClockOffset stores the correction for the time of a new post. If it is not known yet,
+// [Tx.fillClockOffsets] stores it later.
 func (tx Tx) recordClockOffset(p Post) error {
 	if offset, known := tx.posts.Endpoint.ClockOffset(); known {
 		return tx.Run("UPDATE post SET clock_offset = ? WHERE id = ?", offset, p.IDFor(tx.Self))
 	}
-	return nil
+	return tx.Run("INSERT INTO counter SELECT ?, rowid FROM post WHERE id = ? ON CONFLICT DO UPDATE SET value = min(value, excluded.value)",
+		firstUncorrected, p.IDFor(tx.Self))
+}
+
+// fillClockOffsets gives the posts that were written without contact to the relay the first correction
+// that is known afterwards. A later one would be wrong for them once the clock has been set.
+func (tx Tx) fillClockOffsets() error {
+	offset, known := tx.posts.Endpoint.ClockOffset()
+	if !known {
+		return nil
+	}
+	var first int64
+	found, err := tx.Row("SELECT value FROM counter WHERE name = ?", []any{firstUncorrected}, &first)
+	if err != nil || !found {
+		return err
+	}
+	if err := tx.Run("UPDATE post SET clock_offset = ? WHERE rowid >= ? AND own AND clock_offset IS NULL", offset, first); err != nil {
+		return err
+	}
+	return tx.Run("DELETE FROM counter WHERE name = ?", firstUncorrected)
 }
 
 // Skipped returns the ACE IDs of the members with an [EntrySkipped] for a post.
@@ -57,6 +80,9 @@ type membership struct{ room, peer string }
 // CatchUp sends the members of whom this identity has learnt late the posts that it has
 // written since they joined.
 func (tx Tx) CatchUp() error {
+	if err := tx.fillClockOffsets(); err != nil {
+		return err
+	}
 	var late []membership
 	var m membership
 	err := tx.Rows("SELECT room, peer FROM room_member WHERE catch_up = 1", nil, func() error { late = append(late, m); return nil }, &m.room, &m.peer)
