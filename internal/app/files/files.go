@@ -162,22 +162,37 @@ func (s *Service) Find(ctx context.Context, typed string) (core.File, error) {
 
 // Copy writes a file's content to w. The content is verified only if it returns nil.
 func (s *Service) Copy(ctx context.Context, f core.File, w io.Writer) error {
-	f, err := s.storedCopy(ctx, f)
+	content, err := s.open(ctx, f)
 	if err != nil {
-		return err
-	}
-	content, err := s.Endpoint().OpenFile(ctx, f.Peer, f.MessageID)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return apperr.Hintf(err, "backups do not include the content of files; copy it from your old machine, or ask the peer to send it again")
-	case errors.Is(err, fault.InvalidArgument):
-		return apperr.Hintf(app.AsUsage(err), "%s", unavailableHint(f))
-	case err != nil:
 		return err
 	}
 	defer content.Close()
 	_, err = io.CopyBuffer(struct{ io.Writer }{w}, cancellable{ctx, content}, make([]byte, 1<<20))
 	return err
+}
+
+// CheckContent fails like [Service.Copy] if a file's content is not available.
+func (s *Service) CheckContent(ctx context.Context, f core.File) error {
+	content, err := s.open(ctx, f)
+	if err != nil {
+		return err
+	}
+	return content.Close()
+}
+
+func (s *Service) open(ctx context.Context, f core.File) (io.ReadCloser, error) {
+	f, err := s.storedCopy(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	content, err := s.Endpoint().OpenFile(ctx, f.Peer, f.MessageID)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, apperr.Hintf(err, "backups do not include the content of files; copy it from your old machine, or ask the peer to send it again")
+	case errors.Is(err, fault.InvalidArgument):
+		return nil, apperr.Hintf(app.AsUsage(err), "%s", unavailableHint(f))
+	}
+	return content, err
 }
 
 func unavailableHint(f core.File) string {

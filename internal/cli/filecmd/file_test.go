@@ -73,6 +73,7 @@ func TestAnAgentDoesNotSeeTheTextsOfAQuarantinedFile(t *testing.T) {
 	if shown := p.Must(bob("file", "show", id)...) + p.Must(bob("file", "list", "--json")...); strings.Contains(shown, "denied") || !strings.Contains(shown, "admitted") {
 		t.Errorf("the agent sees: %s", shown)
 	}
+	p.Says(apperr.ExitUsage, "your policy withheld it", bob("file", "save", id, "-o", p.Dir)...) // the folder has a file of that name
 }
 
 func TestNameThatIsNotUTF8IsCleaned(t *testing.T) {

@@ -65,6 +65,9 @@ func save(ctx context.Context, a *command.Invocation, s *app.Session, f core.Fil
 	if output == "-" || descriptorOf(output) == "1" {
 		return copyToOutput(ctx, a, s, f)
 	}
+	if err := files.Of(s).CheckContent(ctx, f); err != nil { // first, because an error about the path would show a withheld file's name
+		return err
+	}
 	path := files.SavePath(f, output)
 	if isStream(output) { // not path, which a sender's name may have completed
 		err = copyToStream(ctx, s, f, output)
