@@ -78,6 +78,7 @@ const expireInSnapshot = `UPDATE outbox SET state = 'expired', restored = NOT co
 // Stopped is a message that was unfinished when a backup was made.
 type Stopped struct {
 	MessageID, Peer string
+	Type            string
 	PostID          string // "" unless it is a copy of a post, and in a store older than post records
 }
 
@@ -103,8 +104,8 @@ func StoppedByBackup(ctx context.Context, path string) ([]Stopped, error) {
 		postID = `coalesce((SELECT p.id FROM room_copy AS c CROSS JOIN post AS p ON p.room = c.room AND p.key = c.post AND p.own
 			WHERE c.message_id = outbox.message_id), '')`
 	}
-	return rows(tx, func(r scanner) (m Stopped, err error) { return m, r.Scan(&m.MessageID, &m.Peer, &m.PostID) },
-		"SELECT message_id, peer, "+postID+" FROM outbox WHERE state = 'expired' AND "+stopped+" ORDER BY seq")
+	return rows(tx, func(r scanner) (m Stopped, err error) { return m, r.Scan(&m.MessageID, &m.Peer, &m.Type, &m.PostID) },
+		"SELECT message_id, peer, type, "+postID+" FROM outbox WHERE state = 'expired' AND "+stopped+" ORDER BY seq")
 }
 
 // Snapshot writes a consistent copy of the store into an empty file at path and

@@ -78,7 +78,7 @@ type restoredResult struct {
 	publish string // the command that makes that check
 	count   int    // the stopped messages, where all copies of a post count as one
 	list    string // the command that lists the stopped messages
-	retry   string // the command that queues the stopped messages again
+	retry   string // the command that queues the stopped texts again, or ""
 }
 
 type stoppedMessage struct {
@@ -114,6 +114,8 @@ func (r restoredResult) Render(p *view.Page) {
 				p.Line("  %s to %s", m.MessageID, view.ShortID(m.To))
 			}
 		}
+	}
+	if r.retry != "" {
 		sentence(p, "to send the texts among them again, which nobody then sees twice (anything else needs a new message):")
 		p.Line("  %s", r.retry)
 	}
@@ -175,14 +177,18 @@ func printRestored(ctx context.Context, a *command.Invocation, r *rekey.Restore)
 		if err != nil {
 			return apperr.WithHint(err, "the backup was restored; to see its unfinished messages: %s", answer.list)
 		}
-		var ids []string
+		var ids, texts []string
 		for _, m := range stopped {
 			answer.Stopped = append(answer.Stopped, stoppedMessage{m.MessageID, m.Peer})
 			if id := cmp.Or(m.PostID, m.MessageID)[:view.MessageIDShown]; !slices.Contains(ids, id) {
-				ids = append(ids, id)
+				if ids = append(ids, id); m.Type == config.ProfileText {
+					texts = append(texts, id)
+				}
 			}
 		}
-		answer.count, answer.retry = len(ids), commandFor(a, r.Identity.Name, "outbox retry "+strings.Join(ids, " "))
+		if answer.count = len(ids); len(texts) > 0 {
+			answer.retry = commandFor(a, r.Identity.Name, "outbox retry "+strings.Join(texts, " "))
+		}
 	}
 	if answer.identityResult, err = describe(a, r.Identity); err != nil {
 		return err

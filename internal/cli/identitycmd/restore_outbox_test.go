@@ -17,11 +17,12 @@ func TestRestoreListsTheOutboxAndRetrySendsIt(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Relay()
 	s.Must("init", "--yes", "--name", "alice", "--relay", "dev")
-	bob := s.Must("init", "--yes", "--name", "bob", "--relay", "dev", "--contact", "open", "--accept", "text", "--jq", ".ace_id")
+	bob := s.Must("init", "--yes", "--name", "bob", "--relay", "dev", "--contact", "open", "--accept", "text,file", "--jq", ".ace_id")
 	s.Must("connect", bob)
 	s.Must("--as", "bob", "pull")
 	s.Must("pull")
 	id := s.Must("send", bob, "from the train", "--no-attempt", "--jq", ".message_id")
+	s.Must("send", bob, "--file", s.Write("report", "figures"), "--no-attempt") // a retry would fail, because the backup lacks its content
 	pass, file := s.Write("pass", "tuba yacht\n"), filepath.Join(s.Dir, "backup")
 	s.Must("identity", "backup", "create", "--include", "store", "-o", file, "--backup-passphrase-file", pass)
 
