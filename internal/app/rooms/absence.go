@@ -73,7 +73,7 @@ func (r Service) howToGetMembersBack(ctx context.Context, restored Entry) string
 		return ""
 	}
 	return fmt.Sprintf("If anybody joined %s after your backup was made, they are missing from its members and get no posts from you or from newcomers. "+
-		"They return after one of them posts there, or with a new link: %s", in.Name, r.s.Command("room invite "+in.Name))
+		"A new link for one of them brings all back: %s", in.Name, r.s.Command("room invite "+in.Name))
 }
 
 // isSameReturn reports whether a and b end together. An entry may start earlier, because it covers several absences.

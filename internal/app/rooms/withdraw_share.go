@@ -288,10 +288,10 @@ func (e Entry) withdrawOrShareSentence() string {
 		return fmt.Sprintf("A post by %s was withdrawn by %s.", member, c.OtherName)
 	case room.EntryWithdrawalUnconfirmed:
 		if e.Detail == room.NoLongerOwner {
-			return fmt.Sprintf("%s has not confirmed the withdrawal of post %s, because you no longer own the room. Ask the owner to run ace room withdraw %[2]s.",
+			return fmt.Sprintf("%s has not confirmed the withdrawal of post %s, because you no longer own the room. Ask its author, or the owner if they have the post, to run ace room withdraw %[2]s.",
 				member, c.PostID[:min(len(c.PostID), view.MessageIDShown)])
 		}
-		return fmt.Sprintf("No confirmation arrived in time from %s for the withdrawal of post %.*s. If the member has the post, ask them to delete it.", member, view.MessageIDShown, c.PostID)
+		return fmt.Sprintf("No confirmation has arrived from %s for the withdrawal of post %.*s. If the member has the post, ask them to delete it.", member, view.MessageIDShown, c.PostID)
 	case room.EntryWithdrawalReported:
 		return fmt.Sprintf("%s says that post %s was withdrawn after your backup was made, so your shares omit it. See it with ace read %[2]s, and delete it with ace room withdraw %[2]s.",
 			member, c.PostID[:min(len(c.PostID), view.MessageIDShown)])

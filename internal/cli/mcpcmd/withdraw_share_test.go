@@ -52,7 +52,7 @@ func TestAnUnconfirmedWithdrawalNamesItsMemberAndPost(t *testing.T) {
 	p.Must("room", "withdraw", postID)
 	p.Must("room", "remove", "team", "bob", "--yes")
 	p.Ahead.Add(9 * 86400)
-	want := "No confirmation arrived in time from team/bob for the withdrawal of post " + postID[:8]
+	want := "No confirmation has arrived from team/bob for the withdrawal of post " + postID[:8]
 	p.Says(0, want, "pull")
 	if got := p.Must("room", "read", "team", "--all", "--jq", `.[] | select(.kind == "withdrawal_unconfirmed") | .post_id`); got != postID {
 		t.Errorf("the entry names the post %q, want %q", got, postID)
