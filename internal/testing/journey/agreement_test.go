@@ -37,7 +37,7 @@ func (p *person) compareViews(room string) {
 	}
 	p.stopAPI()
 	before := p.timeline(room)
-	unread := p.compareCounts(room)
+	unread, archived := p.compareCounts(room)
 	var found strings.Builder
 	for _, e := range query[[]entry](p, "search", "word") {
 		if e.Room == room {
@@ -62,7 +62,7 @@ func (p *person) compareViews(room string) {
 		b.get("activity")
 		rows["the page"] = regexp.MustCompile(`(?s)<a href="[^"]*/room/` + id + `.*?</li>`).FindString(b.get("conversations"))
 	}
-	row, text := p.readInTUI(room)
+	row, text, inArchive := p.readInTUI(room)
 	rows["the TUI"], views = row, append(views, view{"the TUI", text, false})
 	if b != nil {
 		views = append(views, view{"the page", b.readRoom(id), false})
@@ -71,8 +71,12 @@ func (p *person) compareViews(room string) {
 	views = append(views, view{"the terminal", p.run("room", "read", room, "--limit", "0").out, false})
 	after := p.timeline(room)
 	for name, row := range rows {
-		if count := newCount(row); row != "" && count != unread && unread >= 0 && len(before) == len(after) {
-			p.w.report("agreement", name+" has another unread count", "%s: the commands have %d in the inbox, but it has %d", p, unread, count)
+		want := unread
+		if name == "the TUI" && inArchive {
+			want = archived
+		}
+		if count := newCount(row); row != "" && count != want && want >= 0 && len(before) == len(after) {
+			p.w.report("agreement", name+" has another unread count", "%s: the commands have %d in that folder, but it has %d", p, want, count)
 		}
 	}
 	for _, m := range p.w.messages {
@@ -110,16 +114,16 @@ func newCount(row string) (count int) {
 	return count
 }
 
-// compareCounts compares the commands' counts. It returns the room's unread posts in the inbox, or
-// -1 if that changes meanwhile.
-func (p *person) compareCounts(room string) int {
+// compareCounts compares the commands' counts. It returns the room's unread posts in the inbox and in
+// the archive, or -1 if they change meanwhile.
+func (p *person) compareCounts(room string) (inbox, archive int) {
 	listed, unhandled := query[[]roomCount](p, "room", "list"), query[[]json.RawMessage](p, "inbox", "list", "--unread", "--in", "all", "--limit", "0")
 	status := query[struct {
 		Unread int
 		Rooms  []roomCount
 	}](p, "status")
 	if !slices.Equal(listed, query[[]roomCount](p, "room", "list")) {
-		return -1
+		return -1, -1
 	}
 	for _, r := range status.Rooms {
 		if !slices.Contains(listed, r) {
@@ -131,11 +135,11 @@ func (p *person) compareCounts(room string) int {
 	}
 	i := slices.IndexFunc(listed, func(r roomCount) bool { return r.Name == room })
 	if i < 0 {
-		return -1
+		return -1, -1
 	}
 	// A room's count includes the archive, but a list of conversations shows one folder.
 	archived := slices.DeleteFunc(query[[]entry](p, "search", "is:unread", "in:archive"), func(e entry) bool { return e.Room != room })
-	return listed[i].Unread - len(archived)
+	return listed[i].Unread - len(archived), len(archived)
 }
 
 var membersDiffer = regexp.MustCompile(`(?i)may be out of date|list.* differ|warning:`)

@@ -10,6 +10,7 @@ import (
 	"net/http/cookiejar"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -227,7 +228,7 @@ func (p *person) postInTUI(room, word string) bool {
 
 // readInTUI returns the TUI's row of a room, and what it prints for that row. Both are "" if no
 // mailbox lists the room.
-func (p *person) readInTUI(room string) (listed, text string) {
+func (p *person) readInTUI(room string) (listed, text string, inArchive bool) {
 	row := regexp.MustCompile(`(?m)^(\d+)\. ` + room + `, .*`)
 	lookIn, pages := []string{"more", "more", "archive", "more"}, 0
 	p.useTUI(func(printed string) (line string) {
@@ -238,7 +239,7 @@ func (p *person) readInTUI(room string) (listed, text string) {
 			return "more"
 		}
 		if match := row.FindStringSubmatch(printed); match != nil {
-			listed, pages = match[0], 1
+			listed, pages, inArchive = match[0], 1, !slices.Contains(lookIn, "archive")
 			return match[1]
 		}
 		if len(lookIn) > 0 {
@@ -246,5 +247,5 @@ func (p *person) readInTUI(room string) (listed, text string) {
 		}
 		return line
 	})
-	return listed, text
+	return listed, text, inArchive
 }
