@@ -18,7 +18,7 @@ import (
 // RoomAddress returns the [room.Address] for a room's name or address, or "" if typed names
 // something else. It refuses a name that has a [names.Rival].
 //
-// While a join waits, an unknown name may be that of its room. RoomAddress then fetches once,
+// While a join or an accepted invitation waits, an unknown name may be that of its room. RoomAddress then fetches once,
 // and fails if the name is still unknown, so that a post cannot go to a stranger's handle.
 func (s *Service) RoomAddress(ctx context.Context, typed string) (string, error) {
 	typed = userinput.Trim(typed)
@@ -40,6 +40,10 @@ func (s *Service) RoomAddress(ctx context.Context, typed string) (string, error)
 			progress := s.ProgressOf(ctx, join)
 			return "", apperr.Hintf(fault.New(fault.UnknownPeer, "you have no room or contact named %s yet, and %s", termtext.Line(name), progress.State),
 				"%s; if you mean a handle, write @name@host", progress.Next)
+		}
+		if err == nil && !found && s.hasAccepted(ctx, name) {
+			return "", apperr.Hintf(fault.New(fault.UnknownPeer, "you have not entered %s yet: its owner has not answered your acceptance", termtext.Line(name)),
+				"the owner must run ace pull or ace listen; then try again")
 		}
 	}
 	if err != nil || !found || isMember {
@@ -84,5 +88,11 @@ func (s *Service) JoinOfRoom(ctx context.Context, name string) (core.Pairing, bo
 
 func (s *Service) awaitsRoom(ctx context.Context, name string) bool {
 	_, found := s.JoinOfRoom(ctx, name)
-	return found
+	return found || s.hasAccepted(ctx, name)
+}
+
+// hasAccepted reports whether an accepted invitation waits for the room that gets a name.
+func (s *Service) hasAccepted(ctx context.Context, name string) bool {
+	list, _ := s.Rooms().Invitations(ctx) // the caller's next step reports a broken store
+	return slices.ContainsFunc(list, func(i room.Invitation) bool { return i.Accepted && strings.EqualFold(i.Name, name) })
 }

@@ -61,15 +61,34 @@ func (r Service) TakeFailedJoins(ctx context.Context) (lines []string) {
 	failed, _ := r.s.Rooms().TakeFailedJoins(ctx) // the caller's own work reports a failing store
 	for _, p := range failed {
 		owner, cause := r.peerName(ctx, p.Peer), app.LinkError(p.State, p.ExpiresAt)
-		list, _ := r.s.Rooms().List(ctx)
-		if i := slices.IndexFunc(list, func(in room.Room) bool { return in.State == room.Joined && in.Owner == p.Peer }); i >= 0 {
-			lines = append(lines, fmt.Sprintf("A link of %s has not worked: %v. You are a member of %s, so you need a new link only if that one was for another room.",
-				owner, cause, list[i].Name))
+		if instead := r.otherWayIn(ctx, p.Peer); instead != "" {
+			lines = append(lines, fmt.Sprintf("A link of %s has not worked: %v. %s, so you need a new link only if that one was for another room.", owner, cause, instead))
 		} else {
 			lines = append(lines, fmt.Sprintf("You have not joined the room of %s: %v. Ask its owner for a new link.", owner, cause))
 		}
 	}
+	accepted, _ := r.s.Rooms().TakeFailedAcceptances(ctx)
+	for _, i := range accepted {
+		cause := "has expired without an answer"
+		if i.IsRefused() {
+			cause = "is no longer valid"
+		}
+		lines = append(lines, fmt.Sprintf("The invitation to %s that you accepted %s. Ask %s for a new one.", i.Title, cause, r.peerName(ctx, i.Peer)))
+	}
 	return lines
+}
+
+// otherWayIn says that the user is in a room of an owner, or waits to enter one. It returns "" otherwise.
+func (r Service) otherWayIn(ctx context.Context, owner string) string {
+	list, _ := r.s.Rooms().List(ctx) // it only chooses the advice
+	if i := slices.IndexFunc(list, func(in room.Room) bool { return in.State == room.Joined && in.Owner == owner }); i >= 0 {
+		return "You are a member of " + list[i].Name
+	}
+	joins, _ := r.peers.WaitingJoins(ctx)
+	if slices.ContainsFunc(joins, func(p core.Pairing) bool { return p.ForRoom && p.Peer == owner && r.s.Now() < p.ExpiresAt }) {
+		return "Your join with another of their links still waits"
+	}
+	return ""
 }
 
 // peerName returns a peer's petname, or else its short ID.

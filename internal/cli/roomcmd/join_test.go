@@ -80,7 +80,7 @@ func TestAFailedJoinIsReportedOnce(t *testing.T) {
 	const failed = "You have not joined"
 	s := newTeam(t)
 	used := s.form("1", "bob")
-	for _, name := range []string{"cat", "dan"} {
+	for _, name := range []string{"cat", "dan", "eve"} {
 		s.Must("init", "-y", "--name", name, "--relay", "dev")
 		s.says(apperr.ExitNotAllowed, "already used", name+" join --yes --no-wait "+used)
 	}
@@ -95,4 +95,41 @@ func TestAFailedJoinIsReportedOnce(t *testing.T) {
 	if out := s.omits(failed, "dan pull"); !strings.Contains(out, "You are a member of team, so you need a new link only if") {
 		t.Errorf("a member whose first link has failed is told: %s", out)
 	}
+
+	s.run("eve join --yes --no-wait " + s.run("ann room invite team --people 1 --no-wait"))
+	s.says(0, "Your join with another of their links still waits", "eve pull")
+}
+
+func TestAnAcceptedInvitationReportsItsState(t *testing.T) {
+	testsize.Long(t)
+	s := newTeam(t)
+	s.form("1", "bob")
+	s.run("ann room create ops")
+	s.run("ann room invite ops team/bob --no-wait")
+	s.run("bob pull")
+	s.run("bob room accept ops")
+	s.says(apperr.ExitNoPeer, "its owner has not answered your acceptance", "bob send ops hello")
+	s.Ahead.Add(31 * 86400)
+	s.says(0, "The invitation to ops that you accepted has expired", "bob pull")
+	s.omits("invitation", "bob pull")
+}
+
+func TestAcceptingAWithdrawnInvitationIsReported(t *testing.T) {
+	testsize.Long(t)
+	s := newTeam(t)
+	s.form("1", "bob")
+	s.run("ann room create ops")
+	s.run("ann room invite ops team/bob --no-wait")
+	s.run("bob pull")
+	s.run("ann room remove ops team/bob --yes")
+	s.run("bob room accept ops")
+	s.run("ann pull")
+	s.says(0, "The invitation to ops that you accepted is no longer valid", "bob pull")
+
+	s.run("ann room invite ops team/bob --no-wait")
+	s.says(0, "invites you to the room ops", "bob pull")
+	s.run("bob room accept ops")
+	s.run("ann pull")
+	s.run("bob send ops hello") // it fetches the owner's answer
+	s.says(0, "hello", "ann room read ops")
 }

@@ -18,6 +18,8 @@ const (
 	invitationSeconds = 30 * day
 	// maxInvitations limits the undecided invitations from one contact.
 	maxInvitations = 20
+	// refused is the expiry of an invitation whose sender has rejected the acceptance.
+	refused = 0
 )
 
 // Invitation is an offer of membership between contacts, which needs no link.
@@ -28,9 +30,10 @@ type Invitation struct {
 	Title     string // untrusted
 	Members   int    // untrusted
 	ExpiresAt int64
-	Accepted  bool // this identity has accepted it, and awaits the roster
+	Accepted  bool   // this identity has accepted it, and awaits the roster
+	Name      string // the local name that an accepted one gives the room
 
-	name, ownName string
+	ownName string
 }
 
 // Invitations returns the open invitations of both directions, oldest first.
@@ -42,15 +45,40 @@ func (r Rooms) Invitations(ctx context.Context) (list []Invitation, err error) {
 	return list, err
 }
 
-func (tx txn) invitations() (list []Invitation, err error) {
+// IsRefused reports whether the inviter has rejected this identity's acceptance.
+func (i Invitation) IsRefused() bool { return i.ExpiresAt == refused }
+
+// TakeFailedAcceptances deletes and returns the accepted invitations that were refused or have expired.
+func (r Rooms) TakeFailedAcceptances(ctx context.Context) (failed []Invitation, err error) {
+	const condition = "expires_at <= ? AND own_name <> ''"
+	find := func(tx txn) (err error) {
+		failed, err = tx.invitationsWhere(condition)
+		return err
+	}
+	if err := r.view(ctx, find); err != nil || len(failed) == 0 {
+		return nil, err
+	}
+	err = r.update(ctx, func(tx txn) error {
+		if err := find(tx); err != nil {
+			return err
+		}
+		return tx.Run("DELETE FROM room_invitation WHERE "+condition, tx.Now)
+	})
+	return failed, err
+}
+
+func (tx txn) invitations() ([]Invitation, error) { return tx.invitationsWhere("expires_at > ?") }
+
+// invitationsWhere selects invitations by a condition whose parameter is the present time.
+func (tx txn) invitationsWhere(condition string) (list []Invitation, err error) {
 	var i Invitation
 	var members int64
-	err = tx.Rows("SELECT room, peer, outgoing, title, members, expires_at, name, own_name FROM room_invitation WHERE expires_at > ? ORDER BY expires_at", []any{tx.Now},
+	err = tx.Rows("SELECT room, peer, outgoing, title, members, expires_at, name, own_name FROM room_invitation WHERE "+condition+" ORDER BY expires_at", []any{tx.Now},
 		func() error {
 			i.Members, i.Accepted = int(members), i.ownName != ""
 			list = append(list, i)
 			return nil
-		}, &i.Room, &i.Peer, &i.Outgoing, &i.Title, &members, &i.ExpiresAt, &i.name, &i.ownName)
+		}, &i.Room, &i.Peer, &i.Outgoing, &i.Title, &members, &i.ExpiresAt, &i.Name, &i.ownName)
 	return list, err
 }
 
@@ -62,7 +90,11 @@ func (tx txn) invitation(room, peer string, outgoing bool) (Invitation, bool, er
 	return Invitation{}, false, err
 }
 
+// saveInvitation adds or renews an invitation. The acceptance of an expired one does not carry over.
 func (tx txn) saveInvitation(peer string, outgoing bool, body invite) error {
+	if err := tx.Run("DELETE FROM room_invitation WHERE room = ? AND peer = ? AND +expires_at <= ?", body.Room, peer, tx.Now); err != nil {
+		return err
+	}
 	return tx.Run(`INSERT INTO room_invitation (room, peer, outgoing, title, members, expires_at) VALUES (?, ?, ?, ?, ?, ?)
 		ON CONFLICT DO UPDATE SET title = excluded.title, members = excluded.members, expires_at = excluded.expires_at`,
 		body.Room, peer, outgoing, body.Title, int64(body.Members), tx.Now+invitationSeconds)
@@ -84,7 +116,7 @@ func (tx txn) onInvite(from string, body invite) error {
 		return tx.apply(room.ID, roster.Compare{With: from})
 	}
 	var open int64
-	if _, err := tx.Row("SELECT count(*) FROM room_invitation WHERE peer = ? AND NOT outgoing AND room <> ?", []any{from, body.Room}, &open); err != nil {
+	if _, err := tx.Row("SELECT count(*) FROM room_invitation WHERE peer = ? AND NOT outgoing AND room <> ? AND +expires_at > ?", []any{from, body.Room, tx.Now}, &open); err != nil {
 		return err
 	}
 	if open >= maxInvitations {
@@ -345,7 +377,7 @@ func (tx txn) startMembership(s *roster.State, c consent) error {
 	if len(c.joins) > 0 {
 		join = c.joins[len(c.joins)-1]
 	}
-	name, err := tx.nameOnEntry(s.Room, cmp.Or(join.Room, c.invitation.name, former.Name, s.Title), former.Name, join)
+	name, err := tx.nameOnEntry(s.Room, cmp.Or(join.Room, c.invitation.Name, former.Name, s.Title), former.Name, join)
 	if err == nil { // any former member can send this roster, so it must not release the earlier posts to anybody
 		err = tx.posts().MarkEarlier(s.Room)
 	}

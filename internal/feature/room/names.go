@@ -72,7 +72,7 @@ func (tx txn) nameOnEntry(room, wish, former string, join feature.Pairing) (stri
 	}
 	for n := 1; ; n++ {
 		name := roster.Numbered(wish, n)
-		typed := name == roster.Fold(join.Room) || slices.ContainsFunc(invitations, func(i Invitation) bool { return i.Room == room && i.name == name })
+		typed := name == roster.Fold(join.Room) || slices.ContainsFunc(invitations, func(i Invitation) bool { return i.Room == room && i.Name == name })
 		if holder, err := tx.holderOf(name, room, !typed); err != nil {
 			return "", err
 		} else if holder != "" {

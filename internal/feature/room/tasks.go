@@ -54,8 +54,9 @@ func (r Rooms) upkeep(ctx context.Context) error {
 	return errors.Join(err, r.endContacts(ctx))
 }
 
+// prune deletes the expired invitations. An accepted one stays for [Rooms.TakeFailedAcceptances].
 func (tx txn) prune() error {
-	return tx.Run("DELETE FROM room_invitation WHERE expires_at <= ?", tx.Now)
+	return tx.Run("DELETE FROM room_invitation WHERE expires_at <= ? AND own_name = ''", tx.Now)
 }
 
 // newTask returns a task that lasts for [queue.Lifetime].
@@ -102,7 +103,7 @@ func (r taskRun) state(room string) (*roster.State, error) {
 func (r taskRun) isOver(t queue.Task, last store.OutboxEntry) (bool, error) {
 	if last.State != store.Delivered && t.ExpiresAt > r.tx.Now {
 		if last.State == store.Rejected && t.Kind == reportType {
-			return true, r.tx.dropInvitation(t.Room, t.Peer, false)
+			return true, r.tx.Run("UPDATE room_invitation SET expires_at = ? WHERE room = ? AND peer = ? AND NOT outgoing", int64(refused), t.Room, t.Peer)
 		}
 		return false, nil
 	}
