@@ -38,7 +38,7 @@ func TestEarlierBackupsAbandonOnlyUnapprovedMessages(t *testing.T) {
 	checkStopped := func() {
 		t.Helper()
 		stopped, err := StoppedByBackup(t.Context(), path)
-		if want := []Stopped{{"queued", "p", ""}, {"approved", "p", ""}, {"held", "p", ""}}; err != nil || !slices.Equal(stopped, want) {
+		if want := []Stopped{{"queued", "p", "t", ""}, {"approved", "p", "t", ""}, {"held", "p", "t", ""}}; err != nil || !slices.Equal(stopped, want) {
 			t.Errorf("stopped: %v, %v", stopped, err)
 		}
 	}
