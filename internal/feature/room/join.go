@@ -50,9 +50,8 @@ func (i Invitation) IsRefused() bool { return i.ExpiresAt == refused }
 
 // TakeFailedAcceptances deletes and returns the accepted invitations that were refused or have expired.
 func (r Rooms) TakeFailedAcceptances(ctx context.Context) (failed []Invitation, err error) {
-	const condition = "expires_at <= ? AND own_name <> ''"
 	find := func(tx txn) (err error) {
-		failed, err = tx.invitationsWhere(condition)
+		failed, err = tx.queryInvitations(selectInvitations + failedAcceptance + " ORDER BY expires_at")
 		return err
 	}
 	if err := r.view(ctx, find); err != nil || len(failed) == 0 {
@@ -62,18 +61,25 @@ func (r Rooms) TakeFailedAcceptances(ctx context.Context) (failed []Invitation, 
 		if err := find(tx); err != nil {
 			return err
 		}
-		return tx.Run("DELETE FROM room_invitation WHERE "+condition, tx.Now)
+		return tx.Run("DELETE FROM room_invitation WHERE "+failedAcceptance, tx.Now)
 	})
 	return failed, err
 }
 
-func (tx txn) invitations() ([]Invitation, error) { return tx.invitationsWhere("expires_at > ?") }
+const (
+	selectInvitations = "SELECT room, peer, outgoing, title, members, expires_at, name, own_name FROM room_invitation WHERE "
+	failedAcceptance  = "expires_at <= ? AND own_name <> ''"
+)
 
-// invitationsWhere selects invitations by a condition whose parameter is the present time.
-func (tx txn) invitationsWhere(condition string) (list []Invitation, err error) {
+func (tx txn) invitations() ([]Invitation, error) {
+	return tx.queryInvitations(selectInvitations + "expires_at > ? ORDER BY expires_at")
+}
+
+// queryInvitations runs a query whose parameter is the present time.
+func (tx txn) queryInvitations(query string) (list []Invitation, err error) {
 	var i Invitation
 	var members int64
-	err = tx.Rows("SELECT room, peer, outgoing, title, members, expires_at, name, own_name FROM room_invitation WHERE "+condition+" ORDER BY expires_at", []any{tx.Now},
+	err = tx.Rows(query, []any{tx.Now},
 		func() error {
 			i.Members, i.Accepted = int(members), i.ownName != ""
 			list = append(list, i)
