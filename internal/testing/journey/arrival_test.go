@@ -90,14 +90,15 @@ func (w *world) checkArrival(holdings map[*person]holding) {
 		for _, to := range w.people {
 			_, arrived := holdings[to].entries[m.word]
 			if m.addressees[to] && !arrived && m.withdrawer == nil && !m.deleted[to] && !m.abandoned {
-				w.checkMissingCopy(m, to, holdings[m.author].copies[m.id][to])
+				w.checkMissingCopy(m, to, holdings[m.author].copies[m.id])
 			}
 		}
 	}
 }
 
-// checkMissingCopy checks a message that an addressee lacks. state is what the author sees.
-func (w *world) checkMissingCopy(m *message, to *person, state string) {
+// checkMissingCopy checks a message that an addressee lacks. copies has the states that the author sees.
+func (w *world) checkMissingCopy(m *message, to *person, copies map[*person]string) {
+	state := copies[to]
 	if to.hasLostRoom(m.room) {
 		return
 	}
@@ -116,7 +117,7 @@ func (w *world) checkMissingCopy(m *message, to *person, state string) {
 		}
 	case "": // the author has no copy for this addressee
 		lostByAuthor := m.deleted[m.author] || w.happened(m.step, m.author, restore) && m.author.wasTold(m.step, mayBeMissing, "status", "room read team")
-		if !separated && !lostByAuthor && !(m.room != "" && w.ownerHasForgotten(to, m.room)) {
+		if !separated && !lostByAuthor && !(m.room != "" && w.ownerHasForgotten(to, m.room)) && !w.isAuthorCutOff(m, to, copies) {
 			w.report("arrival", "a message is lost, and its author is not told", "%s of %s to %s", m.word, m.author, to)
 		}
 	default: // the author sees that it waits
@@ -124,6 +125,16 @@ func (w *world) checkMissingCopy(m *message, to *person, state string) {
 			w.report("arrival", "a message still waits", "%s of %s to %s is %s", m.word, m.author, to, state)
 		}
 	}
+}
+
+// isAuthorCutOff reports whether ended contacts have left nobody who can tell a post's author of a
+// newcomer, and the author sees that the post has not reached the owner.
+func (w *world) isAuthorCutOff(m *message, newcomer *person, copies map[*person]string) bool {
+	if !w.lacksIntroducer(m, newcomer) {
+		return false
+	}
+	owner := w.person(m.author.showRoom(m.room).Owner)
+	return w.areSeparated(m.author, owner) && copies[owner] != "" && copies[owner] != "delivered"
 }
 
 // lacksIntroducer reports whether an ended contact has left no member who can introduce a
