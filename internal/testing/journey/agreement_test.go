@@ -198,7 +198,11 @@ func (p *person) hasUsedOldLaptop() bool {
 // absence that has begun before the owner's answer was fetched and has outlasted the permit, and a
 // relay that has lost the answer before the owner restored an earlier backup.
 func (p *person) hasLostRoom(room string) bool {
-	if room == "" || !p.w.happened(0, p, restore, absence, lyingRelay) || p.showRoom(room).ID != "" {
+	if room == "" || !p.w.happened(0, p, restore, absence, lyingRelay) {
+		return false
+	}
+	// After a second join, the person still has the room from the first one, as a former member.
+	if view, seat := p.showRoom(room), p.seat(room); view.ID != "" && (view.State == "member" || !seat.everOut || seat.out) {
 		return false
 	}
 	warned := p.w.happened(0, p, restore) && p.wasTold(0, mayBeMissing, "status") ||
