@@ -47,7 +47,7 @@ var reads = map[string]struct {
 	files []string
 }{
 	"Contacts":        {"the owner lists them; before a new key they are counted", []string{"core/contacts.go", "core/newkey.go", "core/internal/diagnosis/permits.go"}},
-	"Permits":         {"the owner lists them", []string{"core/delivery/permits.go"}},
+	"Permits":         {"the owner lists them", []string{"core/delivery/contact_permits.go"}},
 	"BlocksMissingAt": {"only for an identity with several relays; a relay tracks 4,096 blocks", []string{"core/internal/presence/blocks.go"}},
 	"Pinned":          {"the owner lists them", []string{"core/peers.go"}},
 	"normaliseNames":  {"once, in a migration", nil},
@@ -62,13 +62,13 @@ var reads = map[string]struct {
 
 	"PeersWithHandlePrefix": {"the owner types a handle without its host", nil},
 
-	"ErasePeer":        {"the owner erases a contact", []string{"core/delivery/erase.go"}},
+	"ErasePeer":        {"the owner erases a contact", []string{"core/delivery/owner_erase.go"}},
 	"Drafts":           {"the owner lists them", nil},
 	"Handlings":        {"the owner lists them", []string{"core/handling.go"}},
 	"SetAllHandled":    {"the owner marks all of them", []string{"core/handling.go"}},
 	"OutboxFailed":     {"a mesh link comes up; an index limits it to attempted messages without an outcome", []string{"core/mesh.go"}},
-	"OutboxAttempted":  {"a mesh link comes up; an index limits it to attempted messages without an outcome", []string{"core/delivery/link.go"}},
-	"LastRejectedWith": {"a front end explains a contact; it stops at the last outcome for the peer", []string{"core/delivery/access.go"}},
+	"OutboxAttempted":  {"a mesh link comes up; an index limits it to attempted messages without an outcome", []string{"core/delivery/outbox_links.go"}},
+	"LastRejectedWith": {"a front end explains a contact; it stops at the last outcome for the peer", []string{"core/delivery/contact_access.go"}},
 	"CountPending":     {"kept for released programs", nil},
 	"CountOutgoing":    {"the status counts those without an outcome", []string{"core/status.go"}},
 	"SetPrekeyLost":    {"a store without a prekey marks all, when it makes one", []string{"core/delivery/keys.go"}},
@@ -81,11 +81,11 @@ var reads = map[string]struct {
 	"ReadKnown":        {"for shell completion, on a connection of its own", nil},
 	"Snapshot":         {"a backup goes through a copy of its own", nil},
 	"CheckSnapshot":    {"a backup is checked to its last page", nil},
-	"HasHistory":       {"it looks for one row", []string{"core/delivery/dedup.go"}},
-	"SenderHorizons":   {"in the order of an index, as many as are folded", []string{"core/delivery/dedup.go"}},
-	"SmallestSeen":     {"the first of an index", []string{"core/delivery/dedup.go"}},
-	"SeenState":        {"the first of an index, and whether there is a row", []string{"core/delivery/dedup.go"}},
-	"AddWithheld":      {"maxWithheld bounds them, and it looks only when there may be so many", []string{"core/delivery/policy.go"}},
+	"HasHistory":       {"it looks for one row", []string{"core/delivery/receive_duplicates.go"}},
+	"SenderHorizons":   {"in the order of an index, as many as are folded", []string{"core/delivery/receive_duplicates.go"}},
+	"SmallestSeen":     {"the first of an index", []string{"core/delivery/receive_duplicates.go"}},
+	"SeenState":        {"the first of an index, and whether there is a row", []string{"core/delivery/receive_duplicates.go"}},
+	"AddWithheld":      {"maxWithheld bounds them, and it looks only when there may be so many", []string{"core/delivery/owner_policy.go"}},
 	"CountQuarantined": {"the status counts what waits for the owner", []string{"core/status.go"}},
 	"WithheldMessages": {"the owner lists them", []string{"core/quarantine.go"}},
 }
