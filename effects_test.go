@@ -17,7 +17,7 @@ var (
 )
 
 // pureErrorCalls only make, convert or report an error.
-var pureErrorCalls = regexp.MustCompile(`^(Cause|Err|Errorf|Hintf|Join|New|Or|Skipped|Unwrap|Wrapf?|error|err[A-Z]\w+|\w+Error)$`)
+var pureErrorCalls = regexp.MustCompile(`^(Cause|Err|Errorf|SetHint|Join|New|Or|Skipped|Unwrap|Wrapf?|error|err[A-Z]\w+|\w+Error)$`)
 
 // TestNoEffectsInCmpOr checks that cmp.Or only chooses among errors that already exist. It
 // evaluates every argument, so a write would also run after a failed check.

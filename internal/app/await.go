@@ -175,7 +175,7 @@ func KeepAsking(ctx context.Context, ask func(context.Context) (bool, error)) er
 			if cause := context.Cause(ctx); last == nil || !errors.Is(cause, apperr.ErrDeadline) {
 				return cause
 			}
-			return apperr.Hintf(apperr.ErrDeadline, "last error: %s", termtext.Line(last.Error()))
+			return apperr.SetHint(apperr.ErrDeadline, "last error: %s", termtext.Line(last.Error()))
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (s *Session) ReleaseSecrets(ctx context.Context, subject, digest string, fo
 	finding := termtext.Line(subject) + " contains " + found.String()
 	prompt, _ := ctx.Value(secretPromptKey{}).(*secretPrompt)
 	if prompt == nil || sender != policy.Owner {
-		return apperr.Hintf(fault.New(fault.NotPermitted, "%s", finding), "nothing was queued; leave the secret out, because only the owner can send it, with ace send")
+		return apperr.SetHint(fault.New(fault.NotPermitted, "%s", finding), "nothing was queued; leave the secret out, because only the owner can send it, with ace send")
 	}
 	prompt.mu.Lock()
 	defer prompt.mu.Unlock()

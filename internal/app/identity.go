@@ -47,7 +47,7 @@ func (a *App) FindIdentity(name string) (*Identity, error) {
 	}
 	store, err := keystore.Open(a.IdentityDir(name))
 	if errors.Is(err, keystore.ErrDestroyed) {
-		return nil, apperr.Hintf(err, "its public log is kept in %s; give a new identity a different name", a.IdentityDir(name))
+		return nil, apperr.SetHint(err, "its public log is kept in %s; give a new identity a different name", a.IdentityDir(name))
 	}
 	if errors.Is(err, fault.IdentityUnavailable) {
 		return nil, a.explainMissing(name, err)
@@ -75,11 +75,11 @@ func (a *App) explainMissing(name string, failed error) error {
 	missing := fault.New(fault.IdentityUnavailable, "there is no identity %q in %s", name, a.DataDir())
 	switch {
 	case len(names) == 0:
-		return apperr.Hintf(missing, "create it: ace init --name %s", name)
+		return apperr.SetHint(missing, "create it: ace init --name %s", name)
 	case a.Options.Identity == "" && name == a.Config().DefaultIdentity:
-		return apperr.Hintf(missing, "it is the configured default; choose %s with ace identity use NAME", spelling.List(names, "or"))
+		return apperr.SetHint(missing, "it is the configured default; choose %s with ace identity use NAME", spelling.List(names, "or"))
 	}
-	return apperr.Hintf(missing, "use %s, or create it: ace init --name %s", spelling.List(names, "or"), name)
+	return apperr.SetHint(missing, "use %s, or create it: ace init --name %s", spelling.List(names, "or"), name)
 }
 
 // CurrentIdentity finds the identity that [App.IdentityName] selects.
@@ -105,12 +105,12 @@ func (a *App) IdentityName() (string, error) {
 	case err != nil:
 		return "", err
 	case len(names) == 0:
-		return "", apperr.Hintf(fault.New(fault.IdentityUnavailable, "there is no identity in %s", a.DataDir()), "run ace init")
+		return "", apperr.SetHint(fault.New(fault.IdentityUnavailable, "there is no identity in %s", a.DataDir()), "run ace init")
 	case len(names) > 1:
 		if first := a.firstIdentity(names); first != "" {
 			return first, nil
 		}
-		return "", apperr.Hintf(apperr.Usagef("there are several identities; choose one with --as: %s", strings.Join(names, ", ")),
+		return "", apperr.SetHint(apperr.Usagef("there are several identities; choose one with --as: %s", strings.Join(names, ", ")),
 			"to set a default, run ace identity use %s", names[0])
 	}
 	return names[0], nil

@@ -18,7 +18,7 @@ func (a *App) checkSpelling(name string) error {
 		return nil
 	}
 	if i := slices.IndexFunc(folders, func(f fs.DirEntry) bool { return strings.EqualFold(f.Name(), name) }); i >= 0 {
-		return apperr.Hintf(fault.New(fault.IdentityUnavailable, "there is no identity %q in %s", name, a.DataDir()),
+		return apperr.SetHint(fault.New(fault.IdentityUnavailable, "there is no identity %q in %s", name, a.DataDir()),
 			"names are case-sensitive; use %s", folders[i].Name())
 	}
 	return nil

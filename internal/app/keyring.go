@@ -61,7 +61,7 @@ func (a *App) NewKeyringFile(ctx context.Context, identity string, pass []byte) 
 
 func (a *App) addEntry(ctx context.Context, identity string, pass []byte) (keyring.Entry, error) {
 	entry, err := keyring.Add(ctx, pass, a.ConfiguredSource(identity).KeyringTimeout())
-	return entry, apperr.Hintf(fault.Wrap(fault.IdentityUnavailable, err),
+	return entry, apperr.SetHint(fault.Wrap(fault.IdentityUnavailable, err),
 		"nothing was changed; %s and try again, or use a passphrase file instead of the keyring", keyring.UnlockHint())
 }
 
@@ -106,7 +106,7 @@ func (a *App) ChangePassphrase(ctx context.Context, id *Identity, c PassphraseCh
 		return a.WrongPassphrase(id, err, c.Old)
 	}
 	if err := a.setKeyringEntry(id.Name, entry); err != nil {
-		return apperr.Hintf(err, "the keys already have the new passphrase; pass it with --passphrase-file and run the command again")
+		return apperr.SetHint(err, "the keys already have the new passphrase; pass it with --passphrase-file and run the command again")
 	}
 	a.DeleteKeyringEntry(ctx, id.Name, previous)
 	return nil

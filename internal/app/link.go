@@ -46,7 +46,7 @@ func (a *App) checkLink(ctx context.Context, link pairing.Link) (string, error) 
 	defer cancel()
 	served, err := a.LookupOwn(ctx, link.Relay, link.Inviter, wire.Development, a.Now())
 	if err != nil {
-		return "", apperr.WithHint(err, "nothing was created; check that this machine can reach %s, and try again", link.Relay)
+		return "", apperr.DefaultHint(err, "nothing was created; check that this machine can reach %s, and try again", link.Relay)
 	}
 	if served.Card != nil && served.Card.Contact != descriptor.ContactOpen {
 		return "", LinkError(core.PairingClosed, link.ExpiresAt)
@@ -117,7 +117,7 @@ func LinkError(state string, expiresAt int64) error {
 	default:
 		err = fault.New(fault.NotPermitted, "the link was cancelled")
 	}
-	return apperr.Hintf(err, "ask for a new link, which the other person makes with ace pair or ace room invite")
+	return apperr.SetHint(err, "ask for a new link, which the other person makes with ace pair or ace room invite")
 }
 
 // CheckLinkAddress is [CheckNewAddress] for the relay of a link.

@@ -50,7 +50,7 @@ func (a *App) LostStoreHint(id *Identity) string {
 func (a *App) openEndpoint(ctx context.Context, id *Identity, c core.Config) (*core.Endpoint, error) {
 	endpoint, err := core.Open(ctx, c)
 	if errors.Is(err, store.ErrEmptied) {
-		return nil, apperr.Hintf(err, "%s", a.LostStoreHint(id))
+		return nil, apperr.SetHint(err, "%s", a.LostStoreHint(id))
 	}
 	if err == nil && endpoint.StoreRecreated() {
 		a.Warn("the store of %s was removed, so it starts again without messages and contacts; to get them back from a backup: %s",

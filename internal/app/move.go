@@ -60,7 +60,7 @@ func (s *Session) PlanMove(ctx context.Context, relay string, handle *string) (m
 	}
 	m.Handle = moved.Settings.Handle
 	if err := config.CheckHandleRelay(m.Handle, m.To); err != nil {
-		return m, apperr.Hintf(err, "to move without a handle, pass --no-handle")
+		return m, apperr.SetHint(err, "to move without a handle, pass --no-handle")
 	}
 	s.movingTo = m.To
 	if err := s.useRelay(ctx, &moved, m.To); err != nil {
@@ -84,11 +84,11 @@ func (s *Session) useRelay(ctx context.Context, id *Identity, relay string) erro
 func (s *Session) explainMove(m Move, err error) error {
 	switch {
 	case HandleTaken(err):
-		return apperr.Hintf(err, "choose another handle: %s", s.Command("identity move "+m.To+" --handle NAME"))
+		return apperr.SetHint(err, "choose another handle: %s", s.Command("identity move "+m.To+" --handle NAME"))
 	case fault.CodeOf(err).Category() == fault.Transient && m.keepsHome:
-		return apperr.WithHint(err, "your relays have not changed; try again later")
+		return apperr.DefaultHint(err, "your relays have not changed; try again later")
 	case fault.CodeOf(err).Category() == fault.Transient:
-		return apperr.WithHint(err, "the identity has not moved; check the URL, or try again later")
+		return apperr.DefaultHint(err, "the identity has not moved; check the URL, or try again later")
 	}
 	return err
 }
@@ -111,7 +111,7 @@ func (s *Session) Move(ctx context.Context, m Move, on func(core.Event)) (r Move
 	}
 	// Contacts are told first, so that fewer packets arrive after the fetch.
 	if r.Upkeep, err = s.Endpoint().Upkeep(ctx); err != nil {
-		return r, apperr.Hintf(cmp.Or(context.Cause(ctx), err), "the identity has moved; run the same command again to tell the remaining contacts")
+		return r, apperr.SetHint(cmp.Or(context.Cause(ctx), err), "the identity has moved; run the same command again to tell the remaining contacts")
 	}
 	fetching, stop := a.Deadline(ctx)
 	defer stop()
@@ -155,7 +155,7 @@ func (a *App) saveMove(m Move) error {
 		files := a.ConfigFiles()
 		path, key := files[len(files)-1], tomlfile.Key{"identities", id.Name, "relay"}
 		if _, err := config.Set(path, key, m.To); err != nil {
-			return apperr.Hintf(err, "set %s to %s in the configuration yourself, then run the command again", key, m.To)
+			return apperr.SetHint(err, "set %s to %s in the configuration yourself, then run the command again", key, m.To)
 		}
 		a.Say("changed %s in %s", key, path)
 	}

@@ -112,7 +112,7 @@ func (a *App) OpenSettled(ctx context.Context, id *Identity, unasked bool) (*Ses
 
 // ErrNoRelay returns the error for an identity without a home relay.
 func (a *App) ErrNoRelay(id *Identity) error {
-	return apperr.Hintf(apperr.Usagef("%s has no relay", view.Identity(id.Name)),
+	return apperr.SetHint(apperr.Usagef("%s has no relay", view.Identity(id.Name)),
 		"set one with %s, or configure [mesh] to use direct links; see ace help config", a.CommandLine(id.Name, "publish --relay URL"))
 }
 
@@ -163,7 +163,7 @@ func (a *App) openSession(ctx context.Context, id *Identity, open keySource) (*S
 		// A process that is stopped within a transaction keeps the store locked.
 		if errors.Is(err, fault.LockBusy) {
 			if reason := a.ReceiverOf(id).Fault(); reason != "" {
-				err = apperr.Hintf(err, "%s", reason)
+				err = apperr.SetHint(err, "%s", reason)
 			}
 		}
 		return nil, err

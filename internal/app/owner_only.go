@@ -44,7 +44,7 @@ func leaveToOwner(who func() (policy.Sender, error), action OwnerAction) error {
 	if sender == policy.Handler {
 		subject = "a handler"
 	}
-	return apperr.Hintf(fault.New(fault.NotPermitted, "%s cannot %s", subject, action), "ask the owner, who can do this in a terminal of their own")
+	return apperr.SetHint(fault.New(fault.NotPermitted, "%s cannot %s", subject, action), "ask the owner, who can do this in a terminal of their own")
 }
 
 // IsAutomatic reports whether an agent or a handler runs this process.
@@ -71,5 +71,5 @@ func (a *App) CheckPublic(id *Identity, before config.Settings) error {
 	if found.Kind == "" || text(id.Settings) == text(before) {
 		return nil
 	}
-	return apperr.Hintf(fault.New(fault.NotPermitted, "your public entry at the relay would publish %s", found.Kind), "nothing was changed; leave the secret out")
+	return apperr.SetHint(fault.New(fault.NotPermitted, "your public entry at the relay would publish %s", found.Kind), "nothing was changed; leave the secret out")
 }

@@ -70,7 +70,7 @@ func (a *App) PassphraseIfEncrypted(ctx context.Context, id *Identity) ([]byte, 
 // NeedsPassphrase returns the error for an encrypted identity whose passphrase has
 // no source.
 func NeedsPassphrase(identity string) error {
-	return apperr.Hintf(errNeedsPassphrase(identity), sourcesHint)
+	return apperr.SetHint(errNeedsPassphrase(identity), sourcesHint)
 }
 
 const sourcesHint = "use --passphrase-file, --passphrase-fd, --passphrase-command or ACE_PASSPHRASE_FILE, or store it once with ace identity passphrase --keyring"
@@ -92,12 +92,12 @@ func (a *App) WrongPassphrase(id *Identity, err error, pass []byte) error {
 	}
 	a.Note(id, core.Note{Event: audit.PassphraseRefused, Code: string(fault.IdentityUnavailable)})
 	if a.KeyringEntry(id.Name) != "" && !a.Options.Passphrase.Given() {
-		return apperr.WithHint(err, "if the keyring's passphrase is outdated, replace it: ace identity passphrase %s --keyring --passphrase-file FILE", id.Name)
+		return apperr.DefaultHint(err, "if the keyring's passphrase is outdated, replace it: ace identity passphrase %s --keyring --passphrase-file FILE", id.Name)
 	}
 	if a.usesSharedSource(id.Name) {
-		return apperr.WithHint(err, "the configured source is shared by all identities; give %s its own: %s", id.Name, a.CommandLine(id.Name, "config set passphrase.file FILE"))
+		return apperr.DefaultHint(err, "the configured source is shared by all identities; give %s its own: %s", id.Name, a.CommandLine(id.Name, "config set passphrase.file FILE"))
 	}
-	return apperr.WithHint(err, "%s", a.PassphraseAdvice(id.Name))
+	return apperr.DefaultHint(err, "%s", a.PassphraseAdvice(id.Name))
 }
 
 // PassphraseAdvice returns the next step after a wrong passphrase.
@@ -129,7 +129,7 @@ func (a *App) retrySource(ctx context.Context, open func() error) error {
 			a.Warn("%v; retrying every %d s", err, retrySeconds)
 		}
 		if !sleep(ctx, retrySeconds) {
-			return apperr.Hintf(context.Cause(ctx), "the passphrase source kept failing; check it with ace doctor")
+			return apperr.SetHint(context.Cause(ctx), "the passphrase source kept failing; check it with ace doctor")
 		}
 	}
 }

@@ -70,7 +70,7 @@ func RefusedByPolicy(err error) bool {
 
 // NoteRefused is the error for a note of a contact packet that the policy has refused.
 func NoteRefused(err error) error {
-	return apperr.Hintf(fmt.Errorf("the note counts as a text message: %w", err),
+	return apperr.SetHint(fmt.Errorf("the note counts as a text message: %w", err),
 		"nothing was changed; a note cannot wait for approval, so repeat this without the note")
 }
 
@@ -81,18 +81,18 @@ func (s *Session) policyError(ctx context.Context, err error, origin string) err
 	var unknown *policy.UnknownPeer
 	switch {
 	case errors.As(err, &denied) && denied.Secret != "":
-		return apperr.Hintf(err, "nothing was queued; leave the secret out, or ask the owner to send it")
+		return apperr.SetHint(err, "nothing was queued; leave the secret out, or ask the owner to send it")
 	case errors.As(err, &denied):
-		return apperr.Hintf(err, "to allow it, change rule %d in %s", denied.Rule, origin)
+		return apperr.SetHint(err, "to allow it, change rule %d in %s", denied.Rule, origin)
 	case errors.As(err, &unknown):
 		usage := apperr.Usagef("%s, rule %d: unknown peer %q", origin, unknown.Rule, unknown.Name)
 		if strings.Contains(unknown.Name, "@") {
-			return apperr.Hintf(usage, "look the handle up first: ace lookup %s", unknown.Name)
+			return apperr.SetHint(usage, "look the handle up first: ace lookup %s", unknown.Name)
 		}
 		if near := config.Nearest(unknown.Name, s.petnames(ctx)); near != "" {
-			return apperr.Hintf(usage, "did you mean %q?", near)
+			return apperr.SetHint(usage, "did you mean %q?", near)
 		}
-		return apperr.Hintf(usage, "correct the rule, or give a peer that name: ace contact name PEER NAME")
+		return apperr.SetHint(usage, "correct the rule, or give a peer that name: ace contact name PEER NAME")
 	}
 	return err
 }

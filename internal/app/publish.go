@@ -28,7 +28,7 @@ func (s *Session) publish(ctx context.Context, o core.PublishOptions) (core.Publ
 		s.dropCode()
 	}
 	if HandleTaken(err) {
-		err = apperr.Hintf(err, "choose another handle: %s", s.app.CommandLine(s.Identity().Name, "publish --handle NAME"))
+		err = apperr.SetHint(err, "choose another handle: %s", s.app.CommandLine(s.Identity().Name, "publish --handle NAME"))
 	}
 	return p, s.app.explainRelayAddress(s.Relay(), err)
 }

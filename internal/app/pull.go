@@ -51,7 +51,7 @@ func (s *Session) Pull(ctx context.Context, most int, on func(core.Event)) (r Pu
 		return r, pullEnded(ctx, err)
 	}
 	if r.Stopped != "" {
-		return r, apperr.Hintf(fault.New(r.Stopped, "a message could not be processed and remains at the relay"), "check the store and the keys with ace doctor")
+		return r, apperr.SetHint(fault.New(r.Stopped, "a message could not be processed and remains at the relay"), "check the store and the keys with ace doctor")
 	}
 	r.Relayed += relayed
 	return r, nil
@@ -99,7 +99,7 @@ func addCounts(r, earlier core.PullReport) core.PullReport {
 // pullEnded replaces err with a timeout error if --timeout expired.
 func pullEnded(ctx context.Context, err error) error {
 	if errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		return apperr.Hintf(apperr.ErrDeadline, "fetched messages are saved, and the rest remain at the relay; run ace pull again")
+		return apperr.SetHint(apperr.ErrDeadline, "fetched messages are saved, and the rest remain at the relay; run ace pull again")
 	}
 	return err
 }

@@ -65,7 +65,7 @@ func ExplainSpentLink(err error, link pairing.Link, code relayapi.RegistrationCo
 	if !errors.Is(err, relayclient.ErrCodeRefused) || link.Code.Relay() == "" || code.Digest() != link.Code.Digest() {
 		return err
 	}
-	return apperr.Hintf(fault.New(fault.NotPermitted, "the link was already used, or its registration code has expired"),
+	return apperr.SetHint(fault.New(fault.NotPermitted, "the link was already used, or its registration code has expired"),
 		"ask for a new link with a new code, which the other person makes with ace pair or ace room invite")
 }
 
@@ -91,7 +91,7 @@ func CheckCodeRelay(s *Session, code relayapi.RegistrationCode) error {
 	if s.Relay() == code.Relay() {
 		return nil
 	}
-	return apperr.Hintf(apperr.Usagef("the code is for %s, but your home relay is %s", code.Relay(), s.Relay()),
+	return apperr.SetHint(apperr.Usagef("the code is for %s, but your home relay is %s", code.Relay(), s.Relay()),
 		"to use both: %s", s.Command("identity relay add "+code.Relay()+" --registration-code-file -"))
 }
 
@@ -99,7 +99,7 @@ func CheckCodeRelay(s *Session, code relayapi.RegistrationCode) error {
 func setHomeRelay(ctx context.Context, s *Session, address string) error {
 	id := *s.Identity()
 	if id.Settings.Handle != "" {
-		return apperr.Hintf(apperr.Usagef("joining would claim the permanent handle %s", id.Settings.Handle), "to confirm that, run %s", s.Command("join"))
+		return apperr.SetHint(apperr.Usagef("joining would claim the permanent handle %s", id.Settings.Handle), "to confirm that, run %s", s.Command("join"))
 	}
 	url, err := s.app.RelayURL(address, s.app.Options.AllowLoopback)
 	if err != nil {

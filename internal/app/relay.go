@@ -53,7 +53,7 @@ func (a *App) homeRelay(id *Identity, given string) (string, error) {
 func (a *App) relayFor(id *Identity, given string) (string, error) {
 	url, err := a.RelayURL(given, a.Loopback(id))
 	if err == nil && id.Settings.Dev && !onThisMachine(url) {
-		return "", apperr.Hintf(apperr.Usagef("the identity %q is for development and cannot use %s, which is not on this machine", id.Name, url),
+		return "", apperr.SetHint(apperr.Usagef("the identity %q is for development and cannot use %s, which is not on this machine", id.Name, url),
 			"create another identity with ace init --name NAME --relay URL")
 	}
 	return url, err
@@ -79,7 +79,7 @@ func (a *App) RelayURL(given string, loopback bool) (string, error) {
 		err = wire.CheckRelayURL(url, policy)
 	}
 	if err != nil {
-		return "", apperr.Hintf(apperr.Usagef("relay %q: %v", given, err), "use https://HOST, or for development --relay dev or --allow-loopback with http://127.0.0.1:PORT")
+		return "", apperr.SetHint(apperr.Usagef("relay %q: %v", given, err), "use https://HOST, or for development --relay dev or --allow-loopback with http://127.0.0.1:PORT")
 	}
 	if fingerprint != "" {
 		a.TrustRelays(map[string]string{url: fingerprint})
@@ -114,7 +114,7 @@ func (a *App) explainRelayAddress(used string, err error) error {
 	relays, _ := a.DevRelays().List() // without them, the general hint applies
 	for _, d := range relays {
 		if d.URL != used && strings.HasSuffix(d.URL, port) {
-			return apperr.Hintf(fmt.Errorf("this relay's address is %s, but you used %s: %w", d.URL, used, err), "use --relay %s", d.URL)
+			return apperr.SetHint(fmt.Errorf("this relay's address is %s, but you used %s: %w", d.URL, used, err), "use --relay %s", d.URL)
 		}
 	}
 	return err

@@ -51,5 +51,5 @@ func CheckNewAddress(ctx context.Context, s *Session, relay, fingerprint string)
 	if !moved.Home {
 		step = s.Command("identity relay add "+RelayAddress(relay, fingerprint)) + " && " + s.Command("identity relay remove "+from)
 	}
-	return apperr.Hintf(AsUsage(moved), "if the relay has a new address, the owner of this identity runs this command before joining again: %s", step)
+	return apperr.SetHint(AsUsage(moved), "if the relay has a new address, the owner of this identity runs this command before joining again: %s", step)
 }

@@ -155,9 +155,9 @@ func cutFingerprint(address string) (url, fingerprint string, err error) {
 	fingerprint = strings.ReplaceAll(userinput.Word(typed), ":", "")
 	switch {
 	case found && strings.HasSuffix(url, "/join"):
-		return "", "", apperr.Hintf(apperr.Usagef("that is a link, not the URL of a relay"), "use it with ace join")
+		return "", "", apperr.SetHint(apperr.Usagef("that is a link, not the URL of a relay"), "use it with ace join")
 	case found && !relayapi.IsFingerprint(fingerprint):
-		return "", "", apperr.Hintf(apperr.Usagef("relay %q: the fingerprint after # must have 64 hex digits", url), "copy the whole address that ace relay status shows")
+		return "", "", apperr.SetHint(apperr.Usagef("relay %q: the fingerprint after # must have 64 hex digits", url), "copy the whole address that ace relay status shows")
 	}
 	return url, fingerprint, nil
 }

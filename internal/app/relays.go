@@ -44,13 +44,13 @@ func (s *Session) PlanAddRelay(ctx context.Context, relay string) (Move, error) 
 		relays = append(relays, url)
 	}
 	if len(relays) > core.MaxRelays {
-		return Move{}, apperr.Hintf(apperr.Usagef("an identity can have at most %d relays", core.MaxRelays),
+		return Move{}, apperr.SetHint(apperr.Usagef("an identity can have at most %d relays", core.MaxRelays),
 			"remove one first: %s", s.Command("identity relay remove URL"))
 	}
 	asking, cancel := a.Deadline(ctx)
 	defer cancel()
 	if _, err := a.AskHealth(asking, url, a.URLPolicy(s.Identity())); err != nil {
-		return Move{}, apperr.WithHint(fmt.Errorf("%s: %w", url, err), "the relay was not added; check the URL, or try again later")
+		return Move{}, apperr.DefaultHint(fmt.Errorf("%s: %w", url, err), "the relay was not added; check the URL, or try again later")
 	}
 	m, err := s.planRelays(ctx, relays[1:])
 	m.Added = url
@@ -65,12 +65,12 @@ func (s *Session) PlanRemoveRelay(ctx context.Context, relay string) (Move, erro
 	case err != nil:
 		return Move{}, err
 	case !slices.Contains(relays, url):
-		return Move{}, apperr.Hintf(apperr.Usagef("%s is not a relay of %s", url, view.Identity(id.Name)), "see %s", s.Command("identity relay list"))
+		return Move{}, apperr.SetHint(apperr.Usagef("%s is not a relay of %s", url, view.Identity(id.Name)), "see %s", s.Command("identity relay list"))
 	case len(relays) == 1:
-		return Move{}, apperr.Hintf(apperr.Usagef("%s is the only relay of %s", url, view.Identity(id.Name)),
+		return Move{}, apperr.SetHint(apperr.Usagef("%s is the only relay of %s", url, view.Identity(id.Name)),
 			"replace it with %s, or leave it with %s", s.Command("identity move URL"), s.Command("unpublish"))
 	case url == relays[0]:
-		return Move{}, apperr.Hintf(apperr.Usagef("%s is the home relay, which holds your card and handle", url),
+		return Move{}, apperr.SetHint(apperr.Usagef("%s is the home relay, which holds your card and handle", url),
 			"leave it by making another relay your home: %s", s.Command("identity move "+relays[1]))
 	}
 	m, err := s.planRelays(ctx, without(relays[1:], url))
@@ -82,7 +82,7 @@ func (s *Session) PlanRemoveRelay(ctx context.Context, relay string) (Move, erro
 func (s *Session) planRelays(ctx context.Context, more []string) (m Move, err error) {
 	m = Move{To: s.Relay(), Handle: s.Identity().Settings.Handle, before: *s.Identity(), current: s.Relay(), more: more, keepsHome: true}
 	if s.app.IsTemporary(&m.before, m.To) {
-		return m, apperr.Hintf(apperr.Usagef("--relay or ACE_RELAY selects %s, which is not the home relay of %s", m.To, m.before.Name),
+		return m, apperr.SetHint(apperr.Usagef("--relay or ACE_RELAY selects %s, which is not the home relay of %s", m.To, m.before.Name),
 			"remove that setting, and run the command again")
 	}
 	changed := m.before
@@ -113,7 +113,7 @@ func (s *Session) checkAdded(ctx context.Context, m Move, p core.Published) erro
 	plain := slices.IndexFunc(s.Relays(), func(url string) bool { return strings.HasPrefix(url, "http://") })
 	if plain >= 0 && strings.HasPrefix(m.Added, "https://") && apperr.RemoteIs(p.Missed, fault.InvalidAuthorization) {
 		address := RelayAddress(m.Added, s.app.relayKeys(m.before.Settings, m.Added)[m.Added])
-		return apperr.Hintf(err, "only a development relay accepts an identity that also uses %s; to move instead, run %s",
+		return apperr.SetHint(err, "only a development relay accepts an identity that also uses %s; to move instead, run %s",
 			s.Relays()[plain], s.app.CommandLine(m.before.Name, "identity move "+address))
 	}
 	return err

@@ -38,7 +38,7 @@ func (a *App) settleRestored(ctx context.Context, s *Session, unasked bool) erro
 		_, err = s.Endpoint().Publish(ctx, core.PublishOptions{Force: true, Unasked: unasked})
 	}
 	if errors.Is(err, fault.KELConflict) || apperr.RemoteIs(err, relayapi.StaleSeq) || apperr.RemoteIs(err, fault.KELConflict) {
-		return apperr.Hintf(err, "%s", BehindHint)
+		return apperr.SetHint(err, "%s", BehindHint)
 	}
 	if err != nil {
 		return err

@@ -228,7 +228,7 @@ func (r *runner) suspendable(task func(context.Context) error) func(context.Cont
 // checkStoreVersion fails only if a newer release has migrated the store.
 func (s *Session) checkStoreVersion(ctx context.Context) error {
 	if err := s.Endpoint().Store().CheckVersion(ctx); errors.Is(err, store.ErrNewer) {
-		return apperr.Hintf(err, "a newer ace has upgraded the store while this process ran; start the command again with that release")
+		return apperr.SetHint(err, "a newer ace has upgraded the store while this process ran; start the command again with that release")
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ type UI struct {
 	// Without it, the operation continues with a warning.
 	Confirm func(ctx context.Context, q Question) error
 	// Notify shows a notice.
-	Notify func(Notice)
+	Notify func(Remark)
 }
 
 // Question asks whether to continue with something that is allowed but unusual.
@@ -28,7 +28,7 @@ type Question struct {
 	Prompt  string // a yes-or-no question
 }
 
-// Level is the importance of a [Notice].
+// Level is the importance of a [Remark].
 type Level int
 
 // The levels of notices, least important first.
@@ -38,8 +38,8 @@ const (
 	LevelWarning
 )
 
-// Notice is a message for the user. Its text is safe to print on a terminal.
-type Notice struct {
+// Remark is a message for the user. Its text is safe to print on a terminal.
+type Remark struct {
 	Level Level
 	Text  string
 }
@@ -53,7 +53,7 @@ func (a *App) Say(format string, args ...any) { a.notify(LevelInfo, format, args
 func (a *App) notify(level Level, format string, args ...any) {
 	if a.ui.Notify != nil {
 		// The arguments may contain text from a relay or a peer.
-		a.ui.Notify(Notice{level, termtext.Text(fmt.Sprintf(format, args...))})
+		a.ui.Notify(Remark{level, termtext.Text(fmt.Sprintf(format, args...))})
 	}
 }
 

@@ -58,7 +58,7 @@ func (a *App) openAgentKey(ctx context.Context, id *Identity, ask func(context.C
 	defer clear(typed)
 	keys, err := id.Store.Unlock(typed, a.Now())
 	if errors.Is(err, keystore.ErrPassphrase) {
-		err = apperr.Hintf(err, "%s", a.PassphraseAdvice(id.Name)) // the source is not the cause
+		err = apperr.SetHint(err, "%s", a.PassphraseAdvice(id.Name)) // the source is not the cause
 	}
 	return keys, a.WrongPassphrase(id, err, typed)
 }
@@ -118,7 +118,7 @@ func (a *App) askAndOfferUnlock(ctx context.Context, identity string) ([]byte, e
 	}
 	pass, err := a.askPassphrase(ctx, identity)
 	if errors.As(err, new(noSourceError)) {
-		err = apperr.Hintf(errNeedsPassphrase(identity), "run %s in a terminal, or %s", line, sourcesHint)
+		err = apperr.SetHint(errNeedsPassphrase(identity), "run %s in a terminal, or %s", line, sourcesHint)
 	}
 	return pass, err
 }

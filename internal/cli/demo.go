@@ -56,7 +56,7 @@ passes a message through a neighbour that stores it until the recipient appears.
 		if *web {
 			show = (*demo).showWeb
 		} else if err := tuicmd.CheckTerminal(a); err != nil {
-			return apperr.Hintf(err, "ace demo, without --tui, prints an exchange as text")
+			return apperr.SetHint(err, "ace demo, without --tui, prints an exchange as text")
 		}
 		a.Say("Starting a relay and creating sample conversations...")
 		return runDemo(ctx, &demo{app: a, transcript: io.Discard, relayFlags: []string{"--echo"}}, show)

@@ -117,9 +117,9 @@ func TestExitOf(t *testing.T) {
 		"no code":           {errors.New("x"), apperr.ExitBug},
 		"usage":             {apperr.Usagef("x"), apperr.ExitUsage},
 		"wrapped":           {fmt.Errorf("x: %w", fault.New(fault.KELConflict, "y")), apperr.ExitNotAuthentic},
-		"hinted":            {apperr.Hintf(apperr.Usagef("x"), "y"), apperr.ExitUsage},
+		"hinted":            {apperr.SetHint(apperr.Usagef("x"), "y"), apperr.ExitUsage},
 		"transient, a time": {slow, apperr.ExitTransientAt},
-		"deadline":          {apperr.Hintf(apperr.ErrDeadline, "x"), apperr.ExitDeadline},
+		"deadline":          {apperr.SetHint(apperr.ErrDeadline, "x"), apperr.ExitDeadline},
 		"a profile's code":  {fault.New("budget_exceeded", "x"), apperr.ExitPermanent},
 		"SIGINT":            {command.SignalError(syscall.SIGINT), apperr.ExitInterrupted},
 		"SIGTERM":           {command.SignalError(syscall.SIGTERM), apperr.ExitTerminated},
@@ -201,7 +201,7 @@ func TestSignalKeepsTheNextStep(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancelCause(context.Background())
 	cancel(command.SignalError(syscall.SIGINT))
-	err := command.CauseOf(ctx, apperr.Hintf(context.Canceled, "the message is queued"))
+	err := command.CauseOf(ctx, apperr.SetHint(context.Canceled, "the message is queued"))
 	if r := apperr.NewReport(err, ""); r.Exit != apperr.ExitInterrupted || r.Hint != "the message is queued" {
 		t.Errorf("%+v", r)
 	}

@@ -37,7 +37,7 @@ func newHelpCmd(a *command.Invocation) *cobra.Command {
 		case !all:
 			return runHelp(a, c.Root(), args)
 		case len(args) > 0:
-			return apperr.Hintf(apperr.Usagef("--all takes no command or topic"), "run ace help --all, or ace help %s", termtext.Line(strings.Join(args, " ")))
+			return apperr.SetHint(apperr.Usagef("--all takes no command or topic"), "run ace help --all, or ace help %s", termtext.Line(strings.Join(args, " ")))
 		}
 		writeOverview(a.IO.Out, c.Root())
 		return nil
@@ -62,7 +62,7 @@ func runHelp(a *command.Invocation, root *cobra.Command, args []string) error {
 		return nil
 	}
 	if near := spelling.Nearest(rest[0], names, 2); near != "" && c == root {
-		return apperr.Hintf(apperr.Usagef("there is no help topic %q", rest[0]), "did you mean ace help %s?", near)
+		return apperr.SetHint(apperr.Usagef("there is no help topic %q", rest[0]), "did you mean ace help %s?", near)
 	}
 	return a.UnknownCommand(c, rest[0])
 }

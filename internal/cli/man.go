@@ -49,7 +49,7 @@ func runMan(a *command.Invocation, root *cobra.Command, args []string, dir strin
 			return err
 		}
 	}
-	return apperr.Hintf(apperr.Usagef("no manual page %q", name), "name one of the commands or topics that ace help --all lists")
+	return apperr.SetHint(apperr.Usagef("no manual page %q", name), "name one of the commands or topics that ace help --all lists")
 }
 
 // writeFiles writes world-readable generated files.

@@ -52,7 +52,7 @@ func explainOfficial(cmd *cobra.Command, err error) error {
 	for n := min(len(words), 2); n > 0; n-- {
 		typed := strings.Join(words[:n], " ")
 		if ours := officialEquivalent(typed); ours != "" {
-			return apperr.Hintf(apperr.Usagef("ace %s belongs to the official ACE command line, which is another program", typed), "use %s", ours)
+			return apperr.SetHint(apperr.Usagef("ace %s belongs to the official ACE command line, which is another program", typed), "use %s", ours)
 		}
 	}
 	return err

@@ -148,7 +148,7 @@ func (c *call) mustGet(ctx context.Context, m agents.Mail) error {
 	if own, err := c.session.Agent(ctx).Take(ctx, m); own || err != nil {
 		return err
 	}
-	return apperr.Hintf(fault.New(fault.InvalidArgument, "the message %s is not for this agent", m.MessageID), "nothing was marked; leave that message out")
+	return apperr.SetHint(fault.New(fault.InvalidArgument, "the message %s is not for this agent", m.MessageID), "nothing was marked; leave that message out")
 }
 
 // concerns reports whether a row of news belongs in the stream. The messages of a named

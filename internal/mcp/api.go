@@ -92,7 +92,7 @@ func (a *api) transfer(w http.ResponseWriter, r *http.Request, slots chan struct
 	}
 	select {
 	case <-tooLong:
-		writeError(w, http.StatusTooManyRequests, apperr.Hintf(fault.New(fault.ReceiverCapacity, "%d transfers are already in flight", cap(slots)), "try again when one has finished"))
+		writeError(w, http.StatusTooManyRequests, apperr.SetHint(fault.New(fault.ReceiverCapacity, "%d transfers are already in flight", cap(slots)), "try again when one has finished"))
 	case slots <- struct{}{}:
 		end := sync.OnceFunc(func() { <-slots })
 		defer end()

@@ -91,7 +91,7 @@ func (a *api) serveEvents(w http.ResponseWriter, r *http.Request) {
 		case a.streams <- struct{}{}:
 			defer func() { <-a.streams }()
 		default:
-			err = apperr.Hintf(fault.New(fault.ReceiverCapacity, "%d event streams are already open", maxStreams), "close one, and try again")
+			err = apperr.SetHint(fault.New(fault.ReceiverCapacity, "%d event streams are already open", maxStreams), "close one, and try again")
 		}
 	}
 	if err == nil {

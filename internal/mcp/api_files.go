@@ -79,7 +79,7 @@ func (a *api) serveUpload(w http.ResponseWriter, r *http.Request) {
 	defer start.close()
 	if _, err := io.Copy(start, io.LimitReader(body, MaxRequestBytes)); err != nil {
 		if fault.CodeOf(err) == "" {
-			err = apperr.Hintf(apperr.Usagef("%v", err), "send the file again")
+			err = apperr.SetHint(apperr.Usagef("%v", err), "send the file again")
 		}
 		writeError(w, errorStatus(w.Header(), err), err)
 		return
@@ -105,7 +105,7 @@ func (a *api) serveUpload(w http.ResponseWriter, r *http.Request) {
 // prepareUpload checks the name of the file and resolves its recipient.
 func (c *call) prepareUpload(ctx context.Context) error {
 	if err := files.CheckInfo(c.args.text("name"), ""); err != nil {
-		return apperr.Hintf(err, "correct the parameter name")
+		return apperr.SetHint(err, "correct the parameter name")
 	}
 	return c.prepareSend(ctx, c.args.text("to"))
 }
@@ -176,7 +176,7 @@ type download struct {
 
 func (d *download) run(ctx context.Context, c *call) (err error) {
 	if d.file, err = c.readableFile(ctx, "peer"); errors.Is(err, fault.InvalidArgument) {
-		return apperr.Hintf(fault.Wrap(fault.InvalidArgument, fmt.Errorf("%w: %v", errNoFile, err)),
+		return apperr.SetHint(fault.Wrap(fault.InvalidArgument, fmt.Errorf("%w: %v", errNoFile, err)),
 			"use the messageId of a received message of type %s, and its from as peer", file.ID)
 	}
 	if err != nil {

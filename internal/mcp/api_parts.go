@@ -65,7 +65,7 @@ func (p *partUploads) acquire(c *call, key partKey) (*partUpload, error) {
 	case u.to != to || u.name != name || u.size != size:
 		return nil, badArgument("give each file an uploadId of its own", "the upload has another recipient, name or size")
 	case u.busy:
-		return nil, apperr.Hintf(fault.New(fault.ReceiverCapacity, "another request of this upload is in flight"), "send this part again when that one has finished")
+		return nil, apperr.SetHint(fault.New(fault.ReceiverCapacity, "another request of this upload is in flight"), "send this part again when that one has finished")
 	default:
 		u.busy = true
 		u.idle.Stop()
@@ -81,7 +81,7 @@ func (p *partUploads) acquire(c *call, key partKey) (*partUpload, error) {
 		}
 	}
 	if open >= maxPartUploads {
-		return nil, apperr.Hintf(fault.New(fault.ReceiverCapacity, "this token already has %d unfinished uploads", maxPartUploads), "finish one, or wait ten minutes")
+		return nil, apperr.SetHint(fault.New(fault.ReceiverCapacity, "this token already has %d unfinished uploads", maxPartUploads), "finish one, or wait ten minutes")
 	}
 	p.all[key] = &partUpload{to: to, name: name, size: size, busy: true, content: c.newSpool()}
 	return p.all[key], nil
@@ -122,7 +122,7 @@ func (p *partUploads) close() {
 }
 
 func errOffset(offset int) error {
-	return apperr.Hintf(fault.Wrap(fault.InvalidArgument, offsetError{offset}), "continue with offset=%d", offset)
+	return apperr.SetHint(fault.Wrap(fault.InvalidArgument, offsetError{offset}), "continue with offset=%d", offset)
 }
 
 // uploadPart adds a part to its upload. After the last one it sends the file. It skips the

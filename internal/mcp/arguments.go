@@ -131,7 +131,7 @@ func parseArguments(raw []byte, parameters []parameter) (arguments, error) {
 }
 
 func checkShape(shape userinput.Shape) error {
-	return apperr.Hintf(shape.Check("the JSON of the arguments"), "send large data as a file")
+	return apperr.SetHint(shape.Check("the JSON of the arguments"), "send large data as a file")
 }
 
 // unquoteMembers parses the members that are not strings but arrive as JSON text, as
@@ -200,7 +200,7 @@ func (p parameter) check(prefix string, in arguments) error {
 }
 
 func badArgument(hint, format string, args ...any) error {
-	return apperr.Hintf(fault.New(fault.InvalidArgument, format, args...), "%s", hint)
+	return apperr.SetHint(fault.New(fault.InvalidArgument, format, args...), "%s", hint)
 }
 
 func (a arguments) value(name string) wire.Value {

@@ -96,7 +96,7 @@ func (ch *channel) run(ctx context.Context) {
 	ch.cursor.For(agent)
 	changes := agent.Changes(ch.server.session.Changes(ctx))
 	for reported := ""; ctx.Err() == nil; {
-		_, err := ch.cursor.Show(ctx, func(n *news.Notice) error {
+		_, err := ch.cursor.Show(ctx, func(n *news.Update) error {
 			for _, next := range ch.notices(ctx, n) {
 				if err := ch.notify(next); err != nil {
 					return err
@@ -121,7 +121,7 @@ func (ch *channel) notify(n notice) error {
 }
 
 // notices returns one notice for each outcome, one for all messages and one for all requests.
-func (ch *channel) notices(ctx context.Context, n *news.Notice) (list []notice) {
+func (ch *channel) notices(ctx context.Context, n *news.Update) (list []notice) {
 	defer ch.server.session.Hold()()
 	var received []store.News
 	requesters := map[string]bool{}

@@ -360,7 +360,7 @@ func (c *call) confineDownload(ctx context.Context, run runner) (result, error) 
 		return result{}, err
 	}
 	if !c.pinFile(ctx, "peer") {
-		return result{}, apperr.Hintf(fault.Wrap(fault.InvalidArgument, errNoFile), "use the messageId of a file that ace_inbox has returned")
+		return result{}, apperr.SetHint(fault.Wrap(fault.InvalidArgument, errNoFile), "use the messageId of a file that ace_inbox has returned")
 	}
 	return run(c, ctx)
 }

@@ -127,7 +127,7 @@ func (c *call) concealError(err error) error {
 	case report.Retryable:
 		hint = "try again later; if it still fails, " + hint
 	}
-	return apperr.Hintf(&concealedError{text, err}, "%s", hint)
+	return apperr.SetHint(&concealedError{text, err}, "%s", hint)
 }
 
 func isAboutTheCall(err error) bool {

@@ -50,7 +50,7 @@ func (c *call) addFailures(ctx context.Context, r result) {
 	}
 	r.setFailures(failures)
 	if list, err := encode(r.members["failures"]); err == nil {
-		f.current = &carriedNotice{Notice: notice, list: list, call: c.lifetime}
+		f.current = &carriedNotice{Update: notice, list: list, call: c.lifetime}
 	}
 }
 

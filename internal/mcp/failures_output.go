@@ -20,7 +20,7 @@ type failureCarrier struct {
 }
 
 type carriedNotice struct {
-	*news.Notice
+	*news.Update
 	list    []byte          // the member failures, as it appears in the response
 	call    context.Context // ends when the response has been written or dropped
 	writing bool

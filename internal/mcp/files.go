@@ -109,7 +109,7 @@ func (c *call) receivedFile(ctx context.Context, sender string) (f core.File, er
 		err = fault.New(fault.InvalidArgument, "message %s is not a file", m.MessageID)
 	}
 	if err != nil {
-		return f, apperr.WithHint(err, "use the messageId of a message of type %s from ace_inbox, and its sender as %s", file.ID, sender)
+		return f, apperr.DefaultHint(err, "use the messageId of a message of type %s from ace_inbox, and its sender as %s", file.ID, sender)
 	}
 	info, err := file.Decode(m.Body)
 	return core.File{Info: info, MessageID: m.MessageID, Peer: m.From}, err
@@ -118,7 +118,7 @@ func (c *call) receivedFile(ctx context.Context, sender string) (f core.File, er
 // errFileAsMessage answers ace_send with the type of a file.
 func (c *call) errFileAsMessage() error {
 	if c.options.Files == "" {
-		return apperr.Hintf(fault.New(fault.NotPermitted, "sending files is turned off"), "ask the owner to start ace mcp with --files FOLDER; with ace api serve, POST the content to "+filesPath)
+		return apperr.SetHint(fault.New(fault.NotPermitted, "sending files is turned off"), "ask the owner to start ace mcp with --files FOLDER; with ace api serve, POST the content to "+filesPath)
 	}
 	return badArgument("use the action send of ace_files", "ace_send cannot send a file")
 }

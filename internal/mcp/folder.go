@@ -24,7 +24,7 @@ type folder struct{ *os.Root }
 func (c *call) openFolder() (folder, error) {
 	root, err := os.OpenRoot(c.options.Files)
 	if err != nil {
-		return folder{}, apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "ask the owner to restore the folder for files")
+		return folder{}, apperr.SetHint(fault.Wrap(fault.StorageFailed, err), "ask the owner to restore the folder for files")
 	}
 	return folder{root}, nil
 }
@@ -37,7 +37,7 @@ func (f folder) local(typed string) (string, error) {
 		path = relative
 	}
 	if !filepath.IsLocal(path) || path != "." && strings.Contains("/"+path, "/.") {
-		return "", apperr.Hintf(fault.New(fault.NotPermitted, "%.200q is hidden or outside the folder for files", typed),
+		return "", apperr.SetHint(fault.New(fault.NotPermitted, "%.200q is hidden or outside the folder for files", typed),
 			"use a path inside %s without names that start with a dot", f.Name())
 	}
 	return path, nil
@@ -49,7 +49,7 @@ func (f folder) pathError(path string, err error) error {
 		return badArgument("give another path; files are never replaced", "%.200q already exists", path)
 	}
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "ask the owner to free disk space")
+		return apperr.SetHint(fault.Wrap(fault.StorageFailed, err), "ask the owner to free disk space")
 	}
 	if failed, ok := errors.AsType[*fs.PathError](err); ok && fault.CodeOf(err) == "" {
 		return badArgument("paths are relative to "+f.Name()+" and must stay inside it", "cannot use %.200q: %v", path, failed.Err)

@@ -97,7 +97,7 @@ func (s *Server) admit(r *http.Request) (caller token.Token, status int, err err
 		return caller, http.StatusForbidden, err
 	}
 	if origin := r.Header.Get("Origin"); origin != "" && origin != "http://"+r.Host && origin != s.options.PublicURL.Origin() {
-		return caller, http.StatusForbidden, apperr.Hintf(fault.New(fault.NotPermitted, "requests from web pages are refused"), "omit the Origin header")
+		return caller, http.StatusForbidden, apperr.SetHint(fault.New(fault.NotPermitted, "requests from web pages are refused"), "omit the Origin header")
 	}
 	switch caller, err = s.bearer(r.Header)(); {
 	case errors.Is(err, fault.NotPermitted):
@@ -118,13 +118,13 @@ func (s *Server) bearer(h http.Header) authority {
 	return func() (token.Token, error) {
 		scheme, secret, _ := strings.Cut(h.Get("Authorization"), " ")
 		if !strings.EqualFold(scheme, "Bearer") {
-			return token.Token{}, apperr.Hintf(fault.New(fault.NotPermitted, "the request has no bearer token"), hint)
+			return token.Token{}, apperr.SetHint(fault.New(fault.NotPermitted, "the request has no bearer token"), hint)
 		}
 		t, err := s.session.Identity().Tokens().Verify(strings.TrimSpace(secret), s.session.Now())
 		if err == nil || errors.Is(err, token.ErrRefused) {
-			return t, apperr.Hintf(err, hint)
+			return t, apperr.SetHint(err, hint)
 		}
 		s.app.Warn("%v", err) // the caller is not authenticated, so only the owner gets the cause
-		return t, apperr.Hintf(fault.New(fault.StorageFailed, "the tokens cannot be read"), "ask the owner to run ace token list")
+		return t, apperr.SetHint(fault.New(fault.StorageFailed, "the tokens cannot be read"), "ask the owner to run ace token list")
 	}
 }

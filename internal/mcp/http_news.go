@@ -35,7 +35,7 @@ type newsFeed struct {
 
 	mu      sync.Mutex
 	id      string
-	notice  *news.Notice // nil unless one awaits its confirmation
+	notice  *news.Update // nil unless one awaits its confirmation
 	offered time.Time
 }
 
@@ -85,7 +85,7 @@ func (c *call) exchangeNews(ctx context.Context, answer result, header string) e
 	case c.streams <- struct{}{}:
 		defer func() { <-c.streams }()
 	default:
-		return apperr.Hintf(fault.New(fault.ReceiverCapacity, "%d event streams and hooks are already waiting", maxStreams), "try again when one has ended")
+		return apperr.SetHint(fault.New(fault.ReceiverCapacity, "%d event streams and hooks are already waiting", maxStreams), "try again when one has ended")
 	}
 	waiting, stop := context.WithTimeout(ctx, time.Duration(c.args.integer("waitSeconds", 0))*time.Second)
 	defer stop()

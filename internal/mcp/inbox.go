@@ -109,7 +109,7 @@ func (c *call) findMessage(ctx context.Context, peer string) (mailbox.Message, e
 		}
 	}
 	if err != nil {
-		return mailbox.Message{}, apperr.WithHint(err, "use messageId and from of a message that ace_inbox returned")
+		return mailbox.Message{}, apperr.DefaultHint(err, "use messageId and from of a message that ace_inbox returned")
 	}
 	names, err := c.session.Mailbox().PeerNames(ctx, m.From)
 	return mailbox.Message{
@@ -159,7 +159,7 @@ func (c *call) ack(ctx context.Context) (result, error) {
 	}
 	if err := c.news.MarkHandled(ctx, messages); err != nil {
 		c.peer, c.messageID = "", "" // they may be any text
-		err = apperr.WithHint(err, "nothing was marked; copy from and messageId from a result of ace_inbox")
+		err = apperr.DefaultHint(err, "nothing was marked; copy from and messageId from a result of ace_inbox")
 		for _, m := range messages {
 			err = c.explainWithdrawn(ctx, err, m.MessageID)
 		}

@@ -144,7 +144,7 @@ func (c *call) importInvitation(ctx context.Context) (result, error) {
 
 // errOwnerEnded is the error for a peer that the owner has blocked or revoked.
 func errOwnerEnded(peer string) error {
-	return apperr.Hintf(fault.New(fault.NotPermitted, "the owner has ended the contact with %s", peer), "do not try to reach this peer; tell the owner if that prevents your work")
+	return apperr.SetHint(fault.New(fault.NotPermitted, "the owner has ended the contact with %s", peer), "do not try to reach this peer; tell the owner if that prevents your work")
 }
 
 // respectOwner refuses a step towards contact with a peer that the owner has blocked or

@@ -73,7 +73,7 @@ func (s *Server) adaptHint(caller token.Token, err error) error {
 	}
 	if hint := apperr.NewReport(err, "").Hint; hint != "" {
 		if adapted := s.offerTo(caller).hint(hint); adapted != hint {
-			return apperr.Hintf(err, "%s", adapted)
+			return apperr.SetHint(err, "%s", adapted)
 		}
 	}
 	return err

@@ -61,7 +61,7 @@ func (c *call) outgoingResult(ctx context.Context, o core.Outgoing) result {
 func (c *call) entry(ctx context.Context) (core.Outgoing, error) {
 	out, err := c.sender.Outgoing(ctx, c.args.text("messageId"))
 	if errors.Is(err, fault.InvalidArgument) {
-		err = apperr.Hintf(err, "use a messageId from ace_send or from the action list")
+		err = apperr.SetHint(err, "use a messageId from ace_send or from the action list")
 	}
 	c.peer = out.To
 	return out, err
@@ -154,7 +154,7 @@ func (c *call) retry(ctx context.Context) (result, error) {
 		return result{}, err
 	}
 	if out.State == core.StatePendingApproval {
-		return result{}, apperr.Hintf(fault.New(fault.NotPermitted, "message %s waits for the owner's approval", out.MessageID),
+		return result{}, apperr.SetHint(fault.New(fault.NotPermitted, "message %s waits for the owner's approval", out.MessageID),
 			"tell the owner; the message is sent when the owner approves it")
 	}
 	if slices.ContainsFunc(room.Messages(out), func(m core.Outgoing) bool { return m.State == core.StateExpired }) {

@@ -82,7 +82,7 @@ func (s *spool) create() (err error) {
 	select {
 	case s.slots <- struct{}{}:
 	default:
-		return apperr.Hintf(fault.New(fault.ReceiverCapacity, "%d large requests are already open", maxSpools), "try again when one has finished")
+		return apperr.SetHint(fault.New(fault.ReceiverCapacity, "%d large requests are already open", maxSpools), "try again when one has finished")
 	}
 	if s.file, err = os.CreateTemp(s.dir, ".request-"); err != nil {
 		<-s.slots
@@ -137,7 +137,7 @@ func spoolError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return apperr.Hintf(fault.Wrapf(fault.StorageFailed, err, "cannot buffer the request"), "ask the owner to check that the identity's folder is writable and its disk has room")
+	return apperr.SetHint(fault.Wrapf(fault.StorageFailed, err, "cannot buffer the request"), "ask the owner to check that the identity's folder is writable and its disk has room")
 }
 
 // timelyWriter fails a response that the client stops reading, which would otherwise

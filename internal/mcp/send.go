@@ -54,7 +54,7 @@ func (c *call) prepareSend(ctx context.Context, to string) (err error) {
 func (c *call) awaitPolicy(ctx context.Context) error {
 	err := c.session.AwaitPolicy(ctx, c.nextReload)
 	if errors.Is(err, app.ErrPolicyNotApplied) { // the cause quotes the owner's files
-		return apperr.Hintf(fault.New(fault.NotPermitted, "sending is paused because the owner's configuration is invalid"),
+		return apperr.SetHint(fault.New(fault.NotPermitted, "sending is paused because the owner's configuration is invalid"),
 			"nothing was queued; ask the owner to run ace config check")
 	}
 	return err
@@ -139,7 +139,7 @@ func (c *call) answered(ctx context.Context) (core.Message, error) {
 	}
 	m, err := c.endpoint.Message(ctx, c.args.text("replyTo"), from)
 	if errors.Is(err, fault.InvalidArgument) {
-		err = c.explainWithdrawn(ctx, apperr.Hintf(err, "nothing was queued; replyTo must be the messageId of a message from the recipient"), c.args.text("replyTo"))
+		err = c.explainWithdrawn(ctx, apperr.SetHint(err, "nothing was queued; replyTo must be the messageId of a message from the recipient"), c.args.text("replyTo"))
 	}
 	return m, err
 }
@@ -168,26 +168,26 @@ func (c *call) sendError(ctx context.Context, err error) error {
 	ambiguous, isAmbiguous := errors.AsType[*send.AmbiguousTermsError](err)
 	switch {
 	case app.RefusedByPolicy(err), errors.Is(err, send.ErrThreadClosedToAgent):
-		return apperr.Hintf(err, "tell the owner; do not look for another way to deliver the message")
+		return apperr.SetHint(err, "tell the owner; do not look for another way to deliver the message")
 	case isAmbiguous:
 		return &candidatesError{
-			apperr.Hintf(err, "nothing was queued; only the last candidate can be answered, so read it here or with ace_threads, and add its reference to the body only if you mean those terms"),
+			apperr.SetHint(err, "nothing was queued; only the last candidate can be answered, so read it here or with ace_threads, and add its reference to the body only if you mean those terms"),
 			c.describeCandidates(ambiguous.Candidates),
 		}
 	case errors.Is(err, fault.UnknownPeer) && c.peer == c.endpoint.ACEID():
-		return apperr.Hintf(err, "nothing was delivered; address one of the agents that ace_identity lists as +NAME")
+		return apperr.SetHint(err, "nothing was delivered; address one of the agents that ace_identity lists as +NAME")
 	case errors.As(err, new(agents.ConfinedError)):
 		return err // its hint is the way that works
 	case errors.Is(err, fault.InvalidBody):
-		return apperr.WithHint(err, "call ace_identity with this type to get the schema of its body")
+		return apperr.DefaultHint(err, "call ace_identity with this type to get the schema of its body")
 	case errors.Is(err, delivery.ErrPeerLacksFiles):
 		return err // its hint is a step for the peer
 	case errors.Is(err, fault.UnsupportedSchema):
-		return apperr.Hintf(err, "use a type that both sides have: ace_identity lists yours, and the action lookup of ace_network lists the peer's profiles")
+		return apperr.SetHint(err, "use a type that both sides have: ace_identity lists yours, and the action lookup of ace_network lists the peer's profiles")
 	case errors.Is(err, task.StaleVersion), errors.Is(err, task.BadReference), errors.Is(err, task.WrongRole), errors.Is(err, task.TransitionNotAllowed): // trades have the same codes
-		return apperr.Hintf(err, "call ace_threads with the threadId to read the thread and see what can come next")
+		return apperr.SetHint(err, "call ace_threads with the threadId to read the thread and see what can come next")
 	case errors.Is(err, fault.ThreadBusy):
-		return apperr.Hintf(err, "wait for the pendingMessageId of ace_threads: call ace_outbox with the action list, that messageId and waitSeconds")
+		return apperr.SetHint(err, "wait for the pendingMessageId of ace_threads: call ace_outbox with the action list, that messageId and waitSeconds")
 	}
 	return c.contactError(ctx, err)
 }
@@ -205,11 +205,11 @@ func (c *call) contactError(ctx context.Context, err error) error {
 	case d.Queues, app.RefusedByPolicy(err):
 		return err
 	case d.Reason == access.NoContact, d.Reason == access.RequestUnsent:
-		return apperr.Hintf(err, "ask for contact with the action connect of ace_network, and give waitSeconds to wait for the answer")
+		return apperr.SetHint(err, "ask for contact with the action connect of ace_network, and give waitSeconds to wait for the answer")
 	case d.Reason == access.RequestSent:
-		return apperr.Hintf(err, "the peer has not answered yet; wait with the action peers of ace_network, peer and waitSeconds")
+		return apperr.SetHint(err, "the peer has not answered yet; wait with the action peers of ace_network, peer and waitSeconds")
 	default:
-		return apperr.Hintf(err, "tell the owner: %s", c.peers.Advice(ctx, d))
+		return apperr.SetHint(err, "tell the owner: %s", c.peers.Advice(ctx, d))
 	}
 }
 

@@ -118,7 +118,7 @@ func (s *Server) ServeStdio(ctx context.Context, in io.Reader, out io.Writer) er
 	if err == nil || ctx.Err() != nil || errors.Is(err, io.EOF) {
 		return nil
 	}
-	return apperr.Hintf(fault.New(fault.InvalidArgument, "the MCP connection failed: %v", err),
+	return apperr.SetHint(fault.New(fault.InvalidArgument, "the MCP connection failed: %v", err),
 		"an MCP client must start ace mcp and write one JSON-RPC message per line; ace mcp config prints its settings")
 }
 
@@ -186,10 +186,10 @@ var errScope = errors.New("which this token lacks")
 func (s *Server) permit(caller token.Token, a action) error {
 	switch {
 	case a.scope == token.Admission && !s.options.AllowAdmission:
-		return apperr.Hintf(fault.New(fault.NotPermitted, "%s is an admission action, and those are turned off", a.name),
+		return apperr.SetHint(fault.New(fault.NotPermitted, "%s is an admission action, and those are turned off", a.name),
 			"ask the owner to do it, or to start ace mcp with --allow-admission")
 	case !slices.Contains(caller.Scopes, a.scope):
-		return apperr.Hintf(fault.Wrap(fault.NotPermitted, fmt.Errorf("%s needs the scope %s, %w", a.name, a.scope, errScope)),
+		return apperr.SetHint(fault.Wrap(fault.NotPermitted, fmt.Errorf("%s needs the scope %s, %w", a.name, a.scope, errScope)),
 			"ask the owner for a token that has the scope %s", a.scope.Short())
 	}
 	return nil
@@ -234,7 +234,7 @@ func (s *Server) run(ctx context.Context, t tool, raw []byte, authorize authorit
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
 	default:
-		return r, apperr.Hintf(fault.New(fault.ReceiverCapacity, "%d calls are already in flight", maxCalls), "try again when one has finished")
+		return r, apperr.SetHint(fault.New(fault.ReceiverCapacity, "%d calls are already in flight", maxCalls), "try again when one has finished")
 	}
 	a, args, err := t.parse(raw)
 	if err != nil {
@@ -288,7 +288,7 @@ func timedOut(ctx context.Context, err error) error {
 		return err
 	}
 	if errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		return apperr.Hintf(apperr.ErrDeadline, "try again; give ace_send the same idempotencyKey, so that it queues no second message")
+		return apperr.SetHint(apperr.ErrDeadline, "try again; give ace_send the same idempotencyKey, so that it queues no second message")
 	}
 	return &apperr.StatusError{Status: apperr.ExitInterrupted, Code: apperr.CodeInterrupted, Err: errors.New("the call was cancelled")}
 }

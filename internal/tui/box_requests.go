@@ -74,7 +74,7 @@ func (q request) actions(m *model) []action {
 		verb := string(command)
 		op := operation{run: run, success: success, cli: []string{"contact", verb, peerArgument(q.peer)}}
 		return action{command, verb, func() {
-			m.showProfile(q.peer, func(doc *draw.Doc) *widget.Notice {
+			m.showProfile(q.peer, func(doc *draw.Doc) *widget.TextDialog {
 				if command == keymap.Accept && q.naming.Conflict != nil { // the dialog replaces doc once the card is fetched
 					return m.ask(title, verb, doc, func() {
 						m.confirm("Move the name?", "move", draw.Paragraph(theme.Warn, q.naming.Describe()), op)

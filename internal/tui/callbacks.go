@@ -84,7 +84,7 @@ func (m *model) askQuestion(ctx context.Context, q app.Question) error {
 	})
 }
 
-func (m *model) notify(n app.Notice) {
+func (m *model) notify(n app.Remark) {
 	if n.Level == app.LevelWarning {
 		m.events.post(func() {
 			m.say(theme.Warn, sentence(n.Text))

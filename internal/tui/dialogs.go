@@ -30,15 +30,15 @@ func (m *model) closeDialog(d widget.Dialog) {
 }
 
 // inform shows a document.
-func (m *model) inform(title string, doc *draw.Doc) *widget.Notice {
-	n := &widget.Notice{Title: title}
+func (m *model) inform(title string, doc *draw.Doc) *widget.TextDialog {
+	n := &widget.TextDialog{Title: title}
 	n.SetDoc(doc)
 	m.openDialog(n)
 	return n
 }
 
 // ask shows a document and calls then if the user answers yes.
-func (m *model) ask(title, verb string, doc *draw.Doc, then func()) *widget.Notice {
+func (m *model) ask(title, verb string, doc *draw.Doc, then func()) *widget.TextDialog {
 	n := m.inform(title, doc)
 	n.Verb, n.Answer = verb, func(yes bool) {
 		if yes {
@@ -49,7 +49,7 @@ func (m *model) ask(title, verb string, doc *draw.Doc, then func()) *widget.Noti
 }
 
 // confirm performs an operation if the user answers yes.
-func (m *model) confirm(title, verb string, doc *draw.Doc, op operation) *widget.Notice {
+func (m *model) confirm(title, verb string, doc *draw.Doc, op operation) *widget.TextDialog {
 	return m.ask(title, verb, doc, func() { m.perform(op) })
 }
 

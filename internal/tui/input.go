@@ -55,7 +55,7 @@ func (m *model) handleKeys() {
 // typing reports whether a text field has the focus.
 func (m *model) typing() bool {
 	if d := m.dialog(); d != nil {
-		_, readOnly := d.(*widget.Notice)
+		_, readOnly := d.(*widget.TextDialog)
 		return !readOnly
 	}
 	return m.account != nil && m.composer != nil
@@ -84,7 +84,7 @@ func (m *model) handleKey(key tea.KeyMsg) {
 
 func (m *model) dialogKey(key tea.KeyMsg) {
 	d := m.dialog()
-	if n, ok := d.(*widget.Notice); ok && (n.Answer != nil || n.Closed != nil) && m.now().Sub(m.dialogShown) < confirmDelay {
+	if n, ok := d.(*widget.TextDialog); ok && (n.Answer != nil || n.Closed != nil) && m.now().Sub(m.dialogShown) < confirmDelay {
 		return
 	}
 	if d.Key(key, m.keys) {

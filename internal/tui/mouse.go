@@ -31,7 +31,7 @@ func (m *model) mouse(e tea.MouseMsg) {
 	panes := m.panes()
 	wheel := map[tea.MouseButton]int{tea.MouseButtonWheelDown: 1, tea.MouseButtonWheelUp: -1}[e.Button]
 	sideways := map[tea.MouseButton]int{tea.MouseButtonWheelRight: 1, tea.MouseButtonWheelLeft: -1}[e.Button]
-	switch notice, isNotice := m.dialog().(*widget.Notice); {
+	switch notice, isNotice := m.dialog().(*widget.TextDialog); {
 	case isNotice:
 		notice.Move(wheelLines * wheel)
 	case m.dialog() != nil:

@@ -31,7 +31,7 @@ func (m *model) peerActions(p mailbox.Peer) []action {
 		{keymap.Quote, "", func() { m.askForQuote(p) }},
 		{keymap.Task, "", func() { m.inviteToTask(p) }},
 		{keymap.Safety, "", func() {
-			m.showProfile(p, func(doc *draw.Doc) *widget.Notice { return m.inform(p.Name(), doc) })
+			m.showProfile(p, func(doc *draw.Doc) *widget.TextDialog { return m.inform(p.Name(), doc) })
 		}},
 		{keymap.Name, "", func() { m.rename(p) }},
 		{keymap.Block, "", func() { m.withProfile(p, m.toggleBlock) }},
@@ -53,7 +53,7 @@ func (m *model) withProfile(peer mailbox.Peer, then func(peers.Profile)) {
 
 // showProfile opens a dialog with what is stored about a peer. A missing card is
 // fetched and added while the dialog is open.
-func (m *model) showProfile(peer mailbox.Peer, open func(*draw.Doc) *widget.Notice) {
+func (m *model) showProfile(peer mailbox.Peer, open func(*draw.Doc) *widget.TextDialog) {
 	m.withProfile(peer, func(stored peers.Profile) {
 		doc := profileDoc(stored, m.now())
 		if stored.Card != nil && (stored.Card.Handle == "" || stored.Names.Handle != "") {

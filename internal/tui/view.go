@@ -36,8 +36,8 @@ func (m *model) View() string {
 func (m *model) tooSmall() bool { return m.width < minWidth || m.height < minHeight }
 
 // bareNotice returns the dialog on top if it takes the whole screen, or nil.
-func (m *model) bareNotice() *widget.Notice {
-	if n, ok := m.dialog().(*widget.Notice); ok && n.Bare {
+func (m *model) bareNotice() *widget.TextDialog {
+	if n, ok := m.dialog().(*widget.TextDialog); ok && n.Bare {
 		return n
 	}
 	return nil

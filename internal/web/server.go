@@ -71,7 +71,7 @@ type attachment struct {
 func CheckAddresses(address serve.Address, public serve.PublicURL) error {
 	if public.IsZero() {
 		if address.URL("") == "" {
-			return apperr.Hintf(apperr.Usagef("a browser cannot open a Unix socket"), "add --public-url with the address of your proxy, or use --http %s", DefaultAddress)
+			return apperr.SetHint(apperr.Usagef("a browser cannot open a Unix socket"), "add --public-url with the address of your proxy, or use --http %s", DefaultAddress)
 		}
 		return nil
 	}
@@ -82,10 +82,10 @@ func CheckAddresses(address serve.Address, public serve.PublicURL) error {
 	host := "." + strings.TrimSuffix(u.Hostname(), ".")
 	shared := apperr.Usagef("--public-url needs a host name of its own, because the other pages of a host can use its session")
 	if _, notIP := netip.ParseAddr(u.Hostname()); notIP == nil || strings.HasSuffix(host, ".localhost") {
-		return apperr.Hintf(shared, "use a DNS name such as https://ace.example.com, not localhost or an IP address; %s; for a browser on this machine, leave out --public-url", serve.TailscaleHint)
+		return apperr.SetHint(shared, "use a DNS name such as https://ace.example.com, not localhost or an IP address; %s; for a browser on this machine, leave out --public-url", serve.TailscaleHint)
 	}
 	if strings.Trim(public.Path(), "/") != "" {
-		return apperr.Hintf(shared, "use an address without a path, such as https://ace.example.com")
+		return apperr.SetHint(shared, "use an address without a path, such as https://ace.example.com")
 	}
 	return nil
 }

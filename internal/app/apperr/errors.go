@@ -32,21 +32,21 @@ func (e *Hinted) Error() string { return e.err.Error() }
 
 func (e *Hinted) Unwrap() error { return e.err }
 
-// Hintf adds the next step to an error. It returns nil for a nil err.
-func Hintf(err error, format string, args ...any) error {
+// SetHint gives an error its next step, and replaces an earlier one. It returns nil for a nil err.
+func SetHint(err error, format string, args ...any) error {
 	if err == nil {
 		return nil
 	}
 	return &Hinted{err, fmt.Sprintf(format, args...)}
 }
 
-// WithHint is like [Hintf] but keeps an existing hint.
-func WithHint(err error, format string, args ...any) error {
+// DefaultHint is like [SetHint] but keeps an existing hint.
+func DefaultHint(err error, format string, args ...any) error {
 	var h *Hinted
 	if errors.As(err, &h) {
 		return err
 	}
-	return Hintf(err, format, args...)
+	return SetHint(err, format, args...)
 }
 
 // Report is the JSON form of an error.

@@ -24,11 +24,11 @@ func (r *acceptRule) check(c checker) {
 	r.Digest = userinput.Word(r.Digest)
 	switch id := c.key[len(c.key)-1]; {
 	case !wire.IsNamespacedID(id):
-		c.report(c.key, apperr.Hintf(errors.New("is not a profile ID"), "%s", profileMeant(id)))
+		c.report(c.key, apperr.SetHint(errors.New("is not a profile ID"), "%s", profileMeant(id)))
 	case r.Digest == "":
-		c.fail("digest", apperr.Hintf(errors.New("is required"), listsDigests))
+		c.fail("digest", apperr.SetHint(errors.New("is required"), listsDigests))
 	case !wire.IsHexDigest(r.Digest):
-		c.fail("digest", apperr.Hintf(fmt.Errorf("must be 64 hex digits, not %.80q", r.Digest), listsDigests))
+		c.fail("digest", apperr.SetHint(fmt.Errorf("must be 64 hex digits, not %.80q", r.Digest), listsDigests))
 	}
 }
 

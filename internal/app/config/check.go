@@ -39,7 +39,7 @@ func (p *Problem) Unwrap() error { return p.cause }
 // usage returns the problem as the error of a command.
 func (p *Problem) usage() error {
 	err := &apperr.StatusError{Status: apperr.ExitUsage, Err: fault.Wrap(fault.InvalidArgument, p)}
-	return apperr.Hintf(err, "%s", cmp.Or(p.Hint, "correct the file; ace help config lists the keys"))
+	return apperr.SetHint(err, "%s", cmp.Or(p.Hint, "correct the file; ace help config lists the keys"))
 }
 
 // newProblem converts an error of package tomlfile.

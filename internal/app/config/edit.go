@@ -46,7 +46,7 @@ func Unset(path string, key tomlfile.Key) (changed bool, err error) {
 }
 
 func uneditable(err error) error {
-	return apperr.Hintf(newProblem(err).usage(), "nothing was changed; correct the file with ace config edit")
+	return apperr.SetHint(newProblem(err).usage(), "nothing was changed; correct the file with ace config edit")
 }
 
 // checkEdit returns the first problem that an edit of key is responsible for.
@@ -63,7 +63,7 @@ func checkEdit(key tomlfile.Key, before, after []*Problem) error {
 
 // refusal returns the error for a value that was typed and is in no file.
 func (p *Problem) refusal() error {
-	return apperr.Hintf(apperr.Usagef("%s", p.Message), "%s", cmp.Or(p.Hint, "ace help config lists the keys and their values"))
+	return apperr.SetHint(apperr.Usagef("%s", p.Message), "%s", cmp.Or(p.Hint, "ace help config lists the keys and their values"))
 }
 
 // Content returns the bytes of a configuration file, or nil if it does not exist.

@@ -128,7 +128,7 @@ func (m Mesh) Check() error {
 	if lines == nil {
 		return nil
 	}
-	return apperr.Hintf(apperr.Usagef("%s", strings.Join(lines, "\n")), meshHint)
+	return apperr.SetHint(apperr.Usagef("%s", strings.Join(lines, "\n")), meshHint)
 }
 
 func (m Mesh) violations() []custody.Violation { return m.Links.Violations(m.Custody) }
@@ -143,7 +143,7 @@ func (conf *Config) checkMesh(c checker) {
 		if strings.HasPrefix(v.Key, "custody.") {
 			hint += "; ace custody config set changes several keys at once"
 		}
-		c.report(key, apperr.Hintf(errors.New(v.Text), "%s", hint)).deferred = true
+		c.report(key, apperr.SetHint(errors.New(v.Text), "%s", hint)).deferred = true
 	}
 	shared := conf.MeshOf("").violations()
 	for _, v := range shared {

@@ -132,7 +132,7 @@ func (n networkConfig) Resolve(ctx context.Context, home string) (core.Network, 
 	}
 	var err error
 	if network.RootCAs, err = readCAs(ctx, n.CAFile, home); err != nil {
-		return network, apperr.Hintf(apperr.Usagef("network.ca_file: %v", err), "name a file with PEM or DER certificates: ace config set network.ca_file FILE")
+		return network, apperr.SetHint(apperr.Usagef("network.ca_file: %v", err), "name a file with PEM or DER certificates: ace config set network.ca_file FILE")
 	}
 	return network, nil
 }

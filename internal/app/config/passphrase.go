@@ -53,7 +53,7 @@ func (s *PassphraseSource) check(c checker) {
 	switch {
 	case s.Source != "":
 	case hasFile && hasCommand:
-		c.fail("source", apperr.Hintf(errors.New("is required when both file and command are set"), changeSourceHint, c.key))
+		c.fail("source", apperr.SetHint(errors.New("is required when both file and command are set"), changeSourceHint, c.key))
 	case hasFile:
 		s.Source = "file"
 	case hasCommand:
@@ -69,9 +69,9 @@ func (s *PassphraseSource) check(c checker) {
 	case s.Source == "file" && !hasFile, s.Source == "command" && !hasCommand:
 		c.fail("source", fmt.Errorf("is %q, but %s is not set", s.Source, c.key.Child(s.Source)))
 	case s.Source != "file" && s.Source != "command" && (hasFile || hasCommand):
-		c.fail("source", apperr.Hintf(fmt.Errorf("%q cannot be combined with a file or a command", s.Source), changeSourceHint, c.key))
+		c.fail("source", apperr.SetHint(fmt.Errorf("%q cannot be combined with a file or a command", s.Source), changeSourceHint, c.key))
 	case hasFile && hasCommand: // loads, but Read uses the file whatever the source says
-		c.report(c.key, apperr.Hintf(errors.New("has both file and command"), changeSourceHint, c.key)).deferred = true
+		c.report(c.key, apperr.SetHint(errors.New("has both file and command"), changeSourceHint, c.key)).deferred = true
 	}
 }
 
@@ -114,14 +114,14 @@ func (s PassphraseSource) Read(ctx context.Context, o Process) ([]byte, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, s.fails(apperr.Hintf(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"), sourceHint))
+		return nil, s.fails(apperr.SetHint(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"), sourceHint))
 	}
 	if len(text) > passphraseLimit {
 		return nil, fault.New(fault.IdentityUnavailable, "the passphrase source returned more than %d bytes", passphraseLimit)
 	}
 	line := userinput.FirstLine(text)
 	if len(line) == 0 {
-		return nil, s.fails(apperr.Hintf(fault.New(fault.IdentityUnavailable, "the first line of the passphrase source is empty"), sourceHint))
+		return nil, s.fails(apperr.SetHint(fault.New(fault.IdentityUnavailable, "the first line of the passphrase source is empty"), sourceHint))
 	}
 	return line, nil
 }
@@ -132,10 +132,10 @@ func (s PassphraseSource) readKeyring(ctx context.Context) ([]byte, error) {
 	case err == nil:
 		return pass, nil
 	case errors.Is(err, keyring.ErrNoEntry):
-		return nil, apperr.Hintf(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"),
+		return nil, apperr.SetHint(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"),
 			"use the account and keyring that stored it, or pass it with --passphrase-file; if it is lost, run ace identity recover --next-root FILE")
 	}
-	return nil, SourceError{apperr.Hintf(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"),
+	return nil, SourceError{apperr.SetHint(fault.Wrapf(fault.IdentityUnavailable, err, "passphrase"),
 		"%s and try again, or pass the passphrase with --passphrase-file", keyring.UnlockHint())}
 }
 

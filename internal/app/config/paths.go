@@ -56,7 +56,7 @@ func (p Paths) Resolve(ctx context.Context, key tomlfile.Key, value any) (_ any,
 		}
 	}
 	if err != nil {
-		return nil, apperr.Hintf(apperr.Usagef("%s: %v", key, err), "nothing was changed; %s", hint)
+		return nil, apperr.SetHint(apperr.Usagef("%s: %v", key, err), "nothing was changed; %s", hint)
 	}
 	return value, nil
 }

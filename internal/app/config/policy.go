@@ -122,7 +122,7 @@ func (p *policyConfig) check(c checker) {
 // types, the possible message types, is not nil.
 func (r policyRule) validate(known Vocabulary, types []string) error {
 	if key := r.emptyKey(); key != "" {
-		return apperr.Hintf(apperr.Usagef("%s is empty", key), "give it a value or remove the key; see ace help config")
+		return apperr.SetHint(apperr.Usagef("%s is empty", key), "give it a value or remove the key; see ace help config")
 	}
 	err := policy.Policy{Rules: []policy.Rule{r.compile(known)}}.Check(types)
 	bad, ok := errors.AsType[*policy.BadRule](err)
@@ -131,7 +131,7 @@ func (r policyRule) validate(known Vocabulary, types []string) error {
 	}
 	err = apperr.Usagef("%s %.80q: %s", bad.Key, bad.Value, bad.Why)
 	if near := Nearest(bad.Value, bad.Known); near != "" && bad.Value != "" {
-		return apperr.Hintf(err, "did you mean %q?", near)
+		return apperr.SetHint(err, "did you mean %q?", near)
 	}
 	return err
 }

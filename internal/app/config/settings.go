@@ -81,7 +81,7 @@ func ReadSettings(dir string) (Settings, error) {
 		return Settings{}, err
 	}
 	s, err := ParseSettings(path, data)
-	return s, apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "correct the file in an editor")
+	return s, apperr.SetHint(fault.Wrap(fault.StorageFailed, err), "correct the file in an editor")
 }
 
 // ParseSettings decodes the content of a settings file. The error has no code.

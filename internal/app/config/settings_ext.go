@@ -71,19 +71,19 @@ func IsReservedProfile(id string) bool { return strings.HasPrefix(id, "ace:") }
 func (s *Settings) SetThirdPartyExt(ext wire.Value) error {
 	const form = `write one object for each profile, such as {"example:note:1": {"colour": "blue"}}`
 	if ext.Kind() != wire.Object {
-		return apperr.Hintf(apperr.Usagef("--ext must be a JSON object"), form)
+		return apperr.SetHint(apperr.Usagef("--ext must be a JSON object"), form)
 	}
 	s.ThirdPartyExt = nil
 	for _, m := range ext.Members() {
 		switch {
 		case IsReservedProfile(m.Key):
-			return apperr.Hintf(apperr.Usagef("--ext cannot set %.80q, which is not a third-party profile", m.Key),
+			return apperr.SetHint(apperr.Usagef("--ext cannot set %.80q, which is not a third-party profile", m.Key),
 				"for commerce use ace card set --settlement, and for delegation ace delegation publish")
 		case !slices.Contains(s.Profiles, m.Key):
-			return apperr.Hintf(apperr.Usagef("the keys of --ext must be enabled profiles, and %.80q is not one", m.Key),
+			return apperr.SetHint(apperr.Usagef("the keys of --ext must be enabled profiles, and %.80q is not one", m.Key),
 				"see ace profile list, or enable the profile with ace profile install FILE")
 		case m.Value.Kind() != wire.Object:
-			return apperr.Hintf(apperr.Usagef("the value of %.80q in --ext must be a JSON object", m.Key), form)
+			return apperr.SetHint(apperr.Usagef("the value of %.80q in --ext must be a JSON object", m.Key), form)
 		case s.ThirdPartyExt == nil:
 			s.ThirdPartyExt = map[string]string{}
 		}
@@ -91,7 +91,7 @@ func (s *Settings) SetThirdPartyExt(ext wire.Value) error {
 	}
 	all, err := s.Ext()
 	if size := len(all.Canonical()); err == nil && size > wire.MaxExtBytes {
-		return apperr.Hintf(apperr.Usagef("the descriptor's ext would have %d bytes, and the limit is %d", size, wire.MaxExtBytes),
+		return apperr.SetHint(apperr.Usagef("the descriptor's ext would have %d bytes, and the limit is %d", size, wire.MaxExtBytes),
 			"shorten the values, or publish a link to them")
 	}
 	return err

@@ -115,7 +115,7 @@ func ParseValue(key tomlfile.Key, args ...string) (any, error) {
 	case len(args) != 1 && t.Kind() == reflect.Slice:
 		return args, nil
 	case len(args) != 1:
-		return nil, apperr.Hintf(apperr.Usagef("%s takes one value", key), "put a value with spaces in quotes")
+		return nil, apperr.SetHint(apperr.Usagef("%s takes one value", key), "put a value with spaces in quotes")
 	}
 	value, err := tomlfile.ParseValue(t, args[0])
 	if q, ok := quantityOf(t); ok {

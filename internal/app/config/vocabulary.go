@@ -84,7 +84,7 @@ func (v Vocabulary) Named(names []string) ([]*profile.Manifest, error) {
 	for _, name := range names {
 		m, ok := v.Profile(name)
 		if !ok || m.ID == profile.CoreID {
-			return nil, apperr.Hintf(apperr.Usagef("the profile %q cannot be enabled", name), "choose text, delegation, commerce, task, revoke, file or a profile added with ace profile install")
+			return nil, apperr.SetHint(apperr.Usagef("the profile %q cannot be enabled", name), "choose text, delegation, commerce, task, revoke, file or a profile added with ace profile install")
 		}
 		if !slices.Contains(found, m) {
 			found = append(found, m)

@@ -85,7 +85,7 @@ func (c Custody) callNode(ctx context.Context, q meshctl.Request) (meshctl.Respo
 	if holder, held, _ := ownerfile.Held(c.id.Mesh().LockPath()); held && holder != nil {
 		busy := &fault.Error{Code: fault.LockBusy, Holder: holder}
 		busy.Msg, busy.Err = fmt.Sprintf("pid %d (%q)", holder.PID, holder.Command), meshctl.ErrUnresponsive
-		return r, apperr.Hintf(busy, "if it is suspended, resume it: kill -CONT %d", holder.PID)
+		return r, apperr.SetHint(busy, "if it is suspended, resume it: kill -CONT %d", holder.PID)
 	}
 	return r, err
 }
@@ -134,7 +134,7 @@ func (c Custody) onStore(ctx context.Context, q meshctl.Request) (r meshctl.Resp
 	settings := c.app.Config().MeshOf(c.id.Name).Custody
 	// Under a hold of 0, for example, every record would count as expired.
 	if err := settings.Validate(); err != nil && q.Selection.Expired {
-		return r, apperr.Hintf(app.AsUsage(err), "correct it with ace custody config set")
+		return r, apperr.SetHint(app.AsUsage(err), "correct it with ace custody config set")
 	}
 	s, release, err := c.unlock(ctx)
 	if err != nil {
@@ -143,7 +143,7 @@ func (c Custody) onStore(ctx context.Context, q meshctl.Request) (r meshctl.Resp
 	defer release()
 	store, err := custody.Open(c.id.Mesh().CustodyOptions(s.Keys(), settings))
 	if err != nil {
-		return r, apperr.WithHint(err, "to remove the custody store, run ace custody erase")
+		return r, apperr.DefaultHint(err, "to remove the custody store, run ace custody erase")
 	}
 	r, err = meshctl.OnStore(store, q, c.app.MeshProcess().Now().UnixMilli())
 	return r, errors.Join(err, store.Close())
@@ -169,7 +169,7 @@ func (c Custody) Erase(ctx context.Context, sel custody.Selection) (erased custo
 	if failed != nil {
 		return erased, failed
 	}
-	return erased, apperr.Hintf(err, "the files are erased; that process discards its index before it stores or forwards another packet")
+	return erased, apperr.SetHint(err, "the files are erased; that process discards its index before it stores or forwards another packet")
 }
 
 func (c Custody) eraseWithoutNode(ctx context.Context, q meshctl.Request) (custody.Erased, error) {

@@ -65,7 +65,7 @@ func (dir Dir) Find() (string, error) {
 			return d.URL, nil
 		}
 	}
-	return "", apperr.Hintf(fault.New(fault.RelayUnavailable, "no development relay is running (checked %s)", dir),
+	return "", apperr.SetHint(fault.New(fault.RelayUnavailable, "no development relay is running (checked %s)", dir),
 		"start one with ace relay serve --dev")
 }
 

@@ -36,7 +36,7 @@ func Name(local string) string { return strings.ToValidUTF8(local, "_") }
 func CheckInfo(name, caption string) error {
 	switch {
 	case !utf8.ValidString(name) || name == "" || utf8.RuneCountInString(name) > file.MaxName || strings.Contains(name, "/"):
-		return apperr.Hintf(apperr.Usagef("a file's name must be UTF-8 text of 1 to %d characters, without a slash", file.MaxName), "choose another name with --name")
+		return apperr.SetHint(apperr.Usagef("a file's name must be UTF-8 text of 1 to %d characters, without a slash", file.MaxName), "choose another name with --name")
 	case !utf8.ValidString(caption) || utf8.RuneCountInString(caption) > file.MaxCaption:
 		return apperr.Usagef("a caption must be UTF-8 text of at most %d characters", file.MaxCaption)
 	}
@@ -55,9 +55,9 @@ func OpenToSend(ctx context.Context, path string) (*os.File, error) {
 	switch info, _ := f.Stat(); {
 	case info == nil:
 	case info.IsDir():
-		err = apperr.Hintf(apperr.Usagef("%s is a folder", path), "send it as a tar archive: ace send PEER --file FOLDER")
+		err = apperr.SetHint(apperr.Usagef("%s is a folder", path), "send it as a tar archive: ace send PEER --file FOLDER")
 	case info.Size() > file.MaxSize:
-		err = apperr.Hintf(apperr.Usagef("%s is larger than %d GiB", path, file.MaxSize>>30), "compress or split it")
+		err = apperr.SetHint(apperr.Usagef("%s is larger than %d GiB", path, file.MaxSize>>30), "compress or split it")
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -79,7 +79,7 @@ func (s *Service) Stage(ctx context.Context, name, caption string, content io.Re
 	found := scanner.Finish()
 	switch {
 	case errors.Is(err, store.ErrDiskFull):
-		return nil, apperr.Hintf(err, "nothing was queued; ace keeps an encrypted copy in %s until the file is delivered, so free some space there", s.app.DataDir())
+		return nil, apperr.SetHint(err, "nothing was queued; ace keeps an encrypted copy in %s until the file is delivered, so free some space there", s.app.DataDir())
 	case err != nil && fault.CodeOf(err) == "" && ctx.Err() == nil:
 		return nil, apperr.Usagef("cannot read %s: %v", name, err)
 	case err != nil:
@@ -152,9 +152,9 @@ func (s *Service) Find(ctx context.Context, typed string) (core.File, error) {
 	case err != nil:
 		return core.File{}, err
 	case len(list) == 0 || prefix == "":
-		return core.File{}, apperr.Hintf(apperr.Usagef("no file has the ID %.80q", typed), hint)
+		return core.File{}, apperr.SetHint(apperr.Usagef("no file has the ID %.80q", typed), hint)
 	case len(list) > 1:
-		return core.File{}, apperr.Hintf(apperr.Usagef("%d files have an ID that starts with %.80q", len(list), typed), "give more of the ID, or delete the messages that you do not want; "+hint)
+		return core.File{}, apperr.SetHint(apperr.Usagef("%d files have an ID that starts with %.80q", len(list), typed), "give more of the ID, or delete the messages that you do not want; "+hint)
 	}
 	f, _, err := s.whole(ctx, list[0])
 	return f, err
@@ -188,9 +188,9 @@ func (s *Service) open(ctx context.Context, f core.File) (io.ReadCloser, error) 
 	content, err := s.Endpoint().OpenFile(ctx, f.Peer, f.MessageID)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, apperr.Hintf(err, "backups do not include the content of files; copy it from your old machine, or ask the peer to send it again")
+		return nil, apperr.SetHint(err, "backups do not include the content of files; copy it from your old machine, or ask the peer to send it again")
 	case errors.Is(err, fault.InvalidArgument):
-		return nil, apperr.Hintf(app.AsUsage(err), "%s", unavailableHint(f))
+		return nil, apperr.SetHint(app.AsUsage(err), "%s", unavailableHint(f))
 	}
 	return content, err
 }
@@ -238,11 +238,11 @@ func SavePath(f core.File, target string) string {
 // progress writer also gets the content as it is written.
 func (s *Service) Save(ctx context.Context, f core.File, path string, progress ...io.Writer) error {
 	if _, err := os.Lstat(path); err == nil {
-		return apperr.Hintf(app.AsUsage(fault.Wrapf(fault.InvalidArgument, fs.ErrExist, "%s", path)),
+		return apperr.SetHint(app.AsUsage(fault.Wrapf(fault.InvalidArgument, fs.ErrExist, "%s", path)),
 			"choose another path with -o, or replace it with --force")
 	}
 	if info, err := os.Stat(filepath.Dir(path)); err != nil || !info.IsDir() {
-		return apperr.Hintf(apperr.Usagef("the folder %s does not exist", filepath.Dir(path)), "create it first")
+		return apperr.SetHint(apperr.Usagef("the folder %s does not exist", filepath.Dir(path)), "create it first")
 	}
 	return ownerfile.CreateWith(path, func(w *os.File) error { return s.Copy(ctx, f, io.MultiWriter(w, io.MultiWriter(progress...))) })
 }
@@ -250,7 +250,7 @@ func (s *Service) Save(ctx context.Context, f core.File, path string, progress .
 // Replace is [Service.Save], but replaces a regular file or a link at path.
 func (s *Service) Replace(ctx context.Context, f core.File, path string, progress ...io.Writer) error {
 	if info, err := os.Lstat(path); err == nil && info.Mode()&fs.ModeType&^fs.ModeSymlink != 0 {
-		return apperr.Hintf(apperr.Usagef("%s is not a regular file", path), "to write to a pipe or device, use -o -")
+		return apperr.SetHint(apperr.Usagef("%s is not a regular file", path), "to write to a pipe or device, use -o -")
 	}
 	temporary := filepath.Join(filepath.Dir(path), ".ace-"+suite.NewMessageID())
 	if err := s.Save(ctx, f, temporary, progress...); err != nil {

@@ -73,7 +73,7 @@ func writeArchive(ctx context.Context, a *app.App, w io.Writer, folder string) e
 	case err != nil:
 		return err
 	case size > file.MaxSize:
-		return apperr.Hintf(apperr.Usagef("the folder %s is larger than %d GiB", termtext.Line(folder), file.MaxSize>>30), "send its subfolders one by one, or compress it")
+		return apperr.SetHint(apperr.Usagef("the folder %s is larger than %d GiB", termtext.Line(folder), file.MaxSize>>30), "send its subfolders one by one, or compress it")
 	}
 	buffered := bufio.NewWriterSize(w, 256<<10)
 	out := tar.NewWriter(buffered)
@@ -85,7 +85,7 @@ func writeArchive(ctx context.Context, a *app.App, w io.Writer, folder string) e
 		case err != nil:
 			return err
 		case reason != "" && path == top:
-			return apperr.Hintf(apperr.Usagef("cannot send %s: %s", termtext.Line(folder), reason),
+			return apperr.SetHint(apperr.Usagef("cannot send %s: %s", termtext.Line(folder), reason),
 				"to move an identity to another machine, use ace identity backup create")
 		case reason != "":
 			a.Warn("%s is left out: %s", termtext.Line(path), reason)

@@ -265,7 +265,7 @@ func explainListen(err error) error {
 		err = &apperr.StatusError{Status: apperr.ExitUsage, Err: err}
 	}
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return apperr.Hintf(err, "choose another address; identities on one machine each need their own, in [identities.NAME.mesh]")
+		return apperr.SetHint(err, "choose another address; identities on one machine each need their own, in [identities.NAME.mesh]")
 	}
 	return err
 }

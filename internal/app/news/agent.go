@@ -26,18 +26,18 @@ func (c *Cursor) InSession(session string, running func(session string) bool) *C
 
 // route applies the rule of package agents to a notice. An agent's messages do not come from
 // the cursor's position, because a message can pass to it long after it has arrived.
-func (n *Notice) route(ctx context.Context) (err error) {
-	c := n.cursor
+func (u *Update) route(ctx context.Context) (err error) {
+	c := u.cursor
 	switch {
 	case c.agent == nil && c.open:
-		return n.dropSilenced(ctx)
+		return u.dropSilenced(ctx)
 	case c.agent == nil:
 		return nil
 	case !c.agent.IsRunning():
-		n.News, n.moves = nil, false
+		u.News, u.moves = nil, false
 		return nil
 	}
-	n.News = slices.DeleteFunc(n.News, func(e store.News) bool {
+	u.News = slices.DeleteFunc(u.News, func(e store.News) bool {
 		own := isOfContact(e)
 		if err == nil && !own && e.Kind != store.NewsReceived {
 			own, err = c.agent.Queued(ctx, e.MessageID)
@@ -47,25 +47,25 @@ func (n *Notice) route(ctx context.Context) (err error) {
 	if err != nil || !c.open {
 		return err
 	}
-	n.mail, err = c.agent.Waking(ctx, c.audience)
-	for _, m := range n.mail {
-		n.News, n.moves = append(n.News, store.News{Kind: store.NewsReceived, At: m.ReceivedAt, Peer: m.Peer, MessageID: m.MessageID}), true
+	u.mail, err = c.agent.Waking(ctx, c.audience)
+	for _, m := range u.mail {
+		u.News, u.moves = append(u.News, store.News{Kind: store.NewsReceived, At: m.ReceivedAt, Peer: m.Peer, MessageID: m.MessageID}), true
 	}
 	return err
 }
 
-func (n *Notice) dropSilenced(ctx context.Context) error {
+func (u *Update) dropSilenced(ctx context.Context) error {
 	var received []agents.Mail
-	for _, e := range n.News {
+	for _, e := range u.News {
 		if e.Kind == store.NewsReceived {
 			received = append(received, agents.Mail{Peer: e.Peer, MessageID: e.MessageID})
 		}
 	}
-	registry := agents.NewRegistry(n.cursor.path, func(f func(agents.Store) error) error {
-		return n.cursor.use(func(db database) error { return f(db) })
+	registry := agents.NewRegistry(u.cursor.path, func(f func(agents.Store) error) error {
+		return u.cursor.use(func(db database) error { return f(db) })
 	})
 	silenced, err := registry.Silenced(ctx, received)
-	n.News = slices.DeleteFunc(n.News, func(e store.News) bool { return silenced[agents.Mail{Peer: e.Peer, MessageID: e.MessageID}] })
+	u.News = slices.DeleteFunc(u.News, func(e store.News) bool { return silenced[agents.Mail{Peer: e.Peer, MessageID: e.MessageID}] })
 	return err
 }
 

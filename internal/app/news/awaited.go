@@ -11,9 +11,9 @@ import (
 // readUnawaited reads the next notice. If that has an answer for which a process waits, it
 // reads again until the answer is handled or its reservation has expired. An agent is
 // therefore not woken for an answer that its own call returns.
-func (c *Cursor) readUnawaited(ctx context.Context) (*Notice, error) {
+func (c *Cursor) readUnawaited(ctx context.Context) (*Update, error) {
 	for limit := time.Now().Add(store.MaxAwaitSeconds * time.Second); ; {
-		n, awaited := &Notice{cursor: c}, false
+		n, awaited := &Update{cursor: c}, false
 		err := c.use(func(db database) error {
 			return db.View(ctx, func(tx *store.Tx) error {
 				err := n.read(tx)

@@ -72,8 +72,8 @@ func (s *Reader) Cursor(to Audience) *Cursor {
 	}}
 }
 
-// Notice is what an audience has not been told of.
-type Notice struct {
+// Update is what an audience has not been told of.
+type Update struct {
 	// News is in the order of events. MessageID is "" for an outgoing message that has been
 	// deleted since, so that no notice names a message that a command cannot find.
 	News []store.News
@@ -92,9 +92,9 @@ type Notice struct {
 }
 
 // Peek returns the next notice and leaves the cursor unchanged. The caller calls
-// [Notice.Record] once it has shown the notice. Prefer [Cursor.Show], which also keeps other
+// [Update.Record] once it has shown the notice. Prefer [Cursor.Show], which also keeps other
 // processes from showing it.
-func (c *Cursor) Peek(ctx context.Context) (*Notice, error) {
+func (c *Cursor) Peek(ctx context.Context) (*Update, error) {
 	n, err := c.peek(ctx)
 	if err != nil {
 		return n, err
@@ -102,7 +102,7 @@ func (c *Cursor) Peek(ctx context.Context) (*Notice, error) {
 	return n, n.route(ctx)
 }
 
-func (c *Cursor) peek(ctx context.Context) (*Notice, error) {
+func (c *Cursor) peek(ctx context.Context) (*Update, error) {
 	n, err := c.readUnawaited(ctx)
 	if err != nil || c.Filter == nil {
 		return n, err
@@ -125,7 +125,7 @@ func (c *Cursor) peek(ctx context.Context) (*Notice, error) {
 
 // Show calls show if there is news, and moves the cursor if show succeeds. It reports
 // whether a notice was shown; the error is then nil or wraps [ErrNotRecorded].
-func (c *Cursor) Show(ctx context.Context, show func(*Notice) error) (shown bool, err error) {
+func (c *Cursor) Show(ctx context.Context, show func(*Update) error) (shown bool, err error) {
 	n, err := c.Peek(ctx)
 	if err != nil || !n.moves {
 		return false, err
@@ -155,18 +155,18 @@ func (c *Cursor) Show(ctx context.Context, show func(*Notice) error) (shown bool
 }
 
 // Record moves the cursor past the notice, even if ctx has ended.
-func (n *Notice) Record(ctx context.Context) error {
-	c := n.cursor
-	if !n.moves {
+func (u *Update) Record(ctx context.Context) error {
+	c := u.cursor
+	if !u.moves {
 		return nil
 	}
-	if len(n.mail) > 0 {
-		if err := c.agent.SetAnnounced(context.WithoutCancel(ctx), c.audience, n.mail); err != nil {
+	if len(u.mail) > 0 {
+		if err := c.agent.SetAnnounced(context.WithoutCancel(ctx), c.audience, u.mail); err != nil {
 			return err
 		}
 	}
 	if !c.origin.stored() {
-		c.after, c.started = n.end, true
+		c.after, c.started = u.end, true
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.recordTimeout())
@@ -174,11 +174,11 @@ func (n *Notice) Record(ctx context.Context) error {
 	return c.use(func(db database) error {
 		return db.Update(ctx, func(tx *store.Tx) error {
 			if c.overdue != nil {
-				if err := tx.SetReportedOverdue(c.name, n.overdue); err != nil {
+				if err := tx.SetReportedOverdue(c.name, u.overdue); err != nil {
 					return err
 				}
 			}
-			return tx.SetNewsCursor(c.name, n.end)
+			return tx.SetNewsCursor(c.name, u.end)
 		})
 	})
 }
@@ -192,34 +192,34 @@ func (r rule) recordTimeout() time.Duration {
 	return time.Second
 }
 
-func (n *Notice) read(tx *store.Tx) (err error) {
-	c := n.cursor
+func (u *Update) read(tx *store.Tx) (err error) {
+	c := u.cursor
 	after, started := c.after, c.started
 	if c.origin.stored() {
 		if after, started, err = tx.NewsCursor(c.name); err != nil {
 			return err
 		}
 	}
-	if n.end, err = tx.NewsEnd(); err != nil {
+	if u.end, err = tx.NewsEnd(); err != nil {
 		return err
 	}
-	switch n.First = !started; {
+	switch u.First = !started; {
 	case started || c.origin.stored():
-		n.News, err = tx.News(store.NewsFilter{After: after, Kinds: c.kinds, Open: c.open})
+		u.News, err = tx.News(store.NewsFilter{After: after, Kinds: c.kinds, Open: c.open})
 	case c.origin == fromBacklog:
-		n.News, err = backlog(tx, c.now())
+		u.News, err = backlog(tx, c.now())
 	}
 	if err != nil {
 		return err
 	}
 	// Without news, a stored cursor moves only so that later calls need not skip much.
-	n.moves = len(n.News) > 0 || n.end-after >= newsPage || !c.origin.stored() || n.First && c.origin == fromLastDay
+	u.moves = len(u.News) > 0 || u.end-after >= newsPage || !c.origin.stored() || u.First && c.origin == fromLastDay
 	if c.overdue != nil {
-		if err := n.addOverdue(tx); err != nil {
+		if err := u.addOverdue(tx); err != nil {
 			return err
 		}
 	}
-	n.News = slices.DeleteFunc(n.News, func(e store.News) bool {
+	u.News = slices.DeleteFunc(u.News, func(e store.News) bool {
 		if c.omit != nil {
 			omitted, failed := c.omit(tx, e, c.now())
 			if err = cmp.Or(err, failed); omitted {
@@ -227,18 +227,18 @@ func (n *Notice) read(tx *store.Tx) (err error) {
 			}
 		}
 		outcome := e.Kind != store.NewsReceived && e.Kind != store.NewsRequested
-		return outcome && n.First && c.origin == fromLastDay && e.At < c.now()-newCursorSeconds
+		return outcome && u.First && c.origin == fromLastDay && e.At < c.now()-newCursorSeconds
 	})
 	if err == nil && c.foldsPosts {
-		err = n.foldPosts(tx)
+		err = u.foldPosts(tx)
 	}
 	if err == nil {
-		err = n.lookUpPosts(tx)
+		err = u.lookUpPosts(tx)
 	}
 	if err != nil {
 		return err
 	}
-	return n.lookUpMessages(tx)
+	return u.lookUpMessages(tx)
 }
 
 // backlog returns the unhandled messages and the undecided requests, whose rows of news may
@@ -261,18 +261,18 @@ func backlog(tx *store.Tx, now int64) (news []store.News, err error) {
 
 // lookUpMessages clears the IDs of deleted outgoing messages, and reads what a filter needs.
 // It uses no sealed column, because a watcher has no key.
-func (n *Notice) lookUpMessages(tx *store.Tx) error {
-	n.received = map[int]Message{}
-	for i, e := range n.News {
+func (u *Update) lookUpMessages(tx *store.Tx) error {
+	u.received = map[int]Message{}
+	for i, e := range u.News {
 		switch {
-		case e.Kind == store.NewsReceived && n.cursor.Filter != nil:
+		case e.Kind == store.NewsReceived && u.cursor.Filter != nil:
 			m := Message{Peer: e.Peer, ID: e.MessageID}
 			found, err := tx.ForFeature().Row("SELECT type, thread_id FROM message WHERE message_id = ? AND peer = ?", []any{m.ID, m.Peer}, &m.Type, &m.ThreadID)
 			if err != nil {
 				return err
 			}
 			if found {
-				n.received[i] = m
+				u.received[i] = m
 			}
 		case e.Kind != store.NewsReceived && e.MessageID != "":
 			found, err := tx.ForFeature().Row("SELECT 1 FROM outbox WHERE message_id = ?", []any{e.MessageID}, new(int))
@@ -280,7 +280,7 @@ func (n *Notice) lookUpMessages(tx *store.Tx) error {
 				return err
 			}
 			if !found {
-				n.News[i].MessageID = ""
+				u.News[i].MessageID = ""
 			}
 		}
 	}

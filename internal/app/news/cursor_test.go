@@ -27,7 +27,7 @@ func addNews(t *testing.T, u *apptest.User, kind store.NewsKind, messageID strin
 
 func next(t *testing.T, c *news.Cursor) (list []store.News) {
 	t.Helper()
-	_, err := c.Show(t.Context(), func(n *news.Notice) error { list = n.News; return nil })
+	_, err := c.Show(t.Context(), func(n *news.Update) error { list = n.News; return nil })
 	apptest.Must(t, err)
 	return list
 }
@@ -53,7 +53,7 @@ func TestAudiences(t *testing.T) {
 		addNews(t, bob, store.NewsEnded, "")
 		addNews(t, bob, store.NewsLapsed, "")
 		broken := errors.New("the pipe is closed")
-		if shown, err := c.Show(t.Context(), func(*news.Notice) error { return broken }); shown || !errors.Is(err, broken) {
+		if shown, err := c.Show(t.Context(), func(*news.Update) error { return broken }); shown || !errors.Is(err, broken) {
 			t.Errorf("%s: a failed notice returns %v, %v", to, shown, err)
 		}
 		var kinds []string

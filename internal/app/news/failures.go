@@ -51,7 +51,7 @@ type Failure struct {
 // ShowFailures calls show with the failures that an audience has not been told of, if there
 // are any. They count as told only after show has succeeded.
 func (s *Reader) ShowFailures(ctx context.Context, to Audience, show func([]Failure) error) {
-	_, _ = s.Cursor(to).Show(ctx, func(n *Notice) error { // a later call repeats them
+	_, _ = s.Cursor(to).Show(ctx, func(n *Update) error { // a later call repeats them
 		if failures := s.Failures(ctx, n); len(failures) > 0 {
 			return show(failures)
 		}
@@ -61,7 +61,7 @@ func (s *Reader) ShowFailures(ctx context.Context, to Audience, show func([]Fail
 
 // Failures returns the failures of a notice, except those that are over: a message that has
 // been delivered or queued again, and a contact that works again. A failed lookup hides none.
-func (s *Reader) Failures(ctx context.Context, notice *Notice) (failures []Failure) {
+func (s *Reader) Failures(ctx context.Context, notice *Update) (failures []Failure) {
 	defer s.Hold()()
 	for _, n := range notice.News {
 		f, over := Failure{News: n}, false

@@ -34,22 +34,22 @@ func overdueMessages(tx *store.Tx, now int64) (news []store.News, err error) {
 
 // addOverdue adds the expiries that the store has not recorded, and drops those that the
 // audience has been told of in either form.
-func (n *Notice) addOverdue(tx *store.Tx) error {
-	c := n.cursor
+func (u *Update) addOverdue(tx *store.Tx) error {
+	c := u.cursor
 	told, err := tx.ReportedOverdue(c.name)
 	if err != nil {
 		return err
 	}
 	overdue, err := c.overdue(tx, c.now())
 	for _, e := range overdue {
-		n.overdue = append(n.overdue, expiryKey(e))
+		u.overdue = append(u.overdue, expiryKey(e))
 	}
-	n.moves = n.moves || !slices.Equal(told, n.overdue)
+	u.moves = u.moves || !slices.Equal(told, u.overdue)
 	seen := map[string]bool{}
 	for _, key := range told {
 		seen[key] = true
 	}
-	n.News = slices.DeleteFunc(append(n.News, overdue...), func(e store.News) bool {
+	u.News = slices.DeleteFunc(append(u.News, overdue...), func(e store.News) bool {
 		if e.Kind != store.NewsExpired && e.Kind != store.NewsDenied {
 			return false
 		}

@@ -146,7 +146,7 @@ func (a *announcer) showOnDesktop(show func(context.Context, string) error) {
 	if failed.isRecent(a.app.Now()) {
 		return
 	}
-	_, _ = c.Show(ctx, func(n *Notice) error { // a later round repeats the notice
+	_, _ = c.Show(ctx, func(n *Update) error { // a later round repeats the notice
 		if failed.isRecent(a.app.Now()) { // the process that had the lock has just failed
 			return errPostponed
 		}

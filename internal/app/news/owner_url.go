@@ -51,7 +51,7 @@ func (a *announcer) postNews(address string) {
 	ctx, cancel := context.WithTimeout(context.Background(), announceTimeout)
 	defer cancel()
 	c := a.cursor(OwnerURL)
-	shown, err := c.Show(ctx, func(n *Notice) error { return a.postNotice(ctx, address, n) })
+	shown, err := c.Show(ctx, func(n *Update) error { return a.postNotice(ctx, address, n) })
 	if shown || err != nil || !last.NeedsRetry() {
 		return
 	}
@@ -63,7 +63,7 @@ func (a *announcer) postNews(address string) {
 }
 
 // postNotice posts one line for a notice, and stores the outcome. The caller holds the lock.
-func (a *announcer) postNotice(ctx context.Context, address string, n *Notice) error {
+func (a *announcer) postNotice(ctx context.Context, address string, n *Update) error {
 	state, now := notify.ReadState(a.path), a.app.Now()
 	last := state.Of(address)
 	if last.MustWait(now) { // the process that had the lock has just failed

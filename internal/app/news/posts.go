@@ -20,14 +20,14 @@ func outcomeKind(e store.News) store.NewsKind {
 }
 
 // foldPosts keeps one row for each outcome of a post.
-func (n *Notice) foldPosts(tx *store.Tx) error {
+func (u *Update) foldPosts(tx *store.Tx) error {
 	type outcome struct {
 		post string
 		kind store.NewsKind
 	}
 	var kept []store.News
 	seen := map[outcome]bool{}
-	for _, e := range n.News {
+	for _, e := range u.News {
 		post, err := ownPost(tx, e)
 		if err != nil {
 			return err
@@ -43,7 +43,7 @@ func (n *Notice) foldPosts(tx *store.Tx) error {
 		}
 		kept = append(kept, e)
 	}
-	n.News = kept
+	u.News = kept
 	return nil
 }
 
@@ -56,23 +56,23 @@ func ownPost(tx *store.Tx, e store.News) (post store.Post, err error) {
 }
 
 // lookUpPosts sets n.posts.
-func (n *Notice) lookUpPosts(tx *store.Tx) error {
-	n.posts = map[string]store.Post{}
-	for _, e := range n.News {
+func (u *Update) lookUpPosts(tx *store.Tx) error {
+	u.posts = map[string]store.Post{}
+	for _, e := range u.News {
 		if post, err := ownPost(tx, e); err != nil {
 			return err
 		} else if post.Own {
-			n.posts[e.MessageID] = post
+			u.posts[e.MessageID] = post
 		}
 	}
 	return nil
 }
 
 // withPostIDs returns rows of n in which the ID of a post replaces that of its copy.
-func (n *Notice) withPostIDs(news []store.News) []store.News {
+func (u *Update) withPostIDs(news []store.News) []store.News {
 	news = slices.Clone(news)
 	for i, e := range news {
-		news[i].MessageID = cmp.Or(n.posts[e.MessageID].ID, e.MessageID)
+		news[i].MessageID = cmp.Or(u.posts[e.MessageID].ID, e.MessageID)
 	}
 	return news
 }

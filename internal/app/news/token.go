@@ -9,4 +9,4 @@ func (s *Reader) TokenCursor(token string) *Cursor {
 }
 
 // Summary counts the news of the notice.
-func (n *Notice) Summary() Summary { return summarize(n) }
+func (u *Update) Summary() Summary { return summarize(u) }

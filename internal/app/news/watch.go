@@ -48,7 +48,7 @@ type Summary struct {
 }
 
 // summarize counts the news of a notice.
-func summarize(notice *Notice) Summary {
+func summarize(notice *Update) Summary {
 	n, requesters := Summary{MessageIDs: []string{}, postIDs: map[string]string{}}, map[string]bool{}
 	for _, e := range notice.News {
 		count := &n.Failed
@@ -135,7 +135,7 @@ func NewWatcher(a *app.App, id *app.Identity, cursor string) (*Watcher, error) {
 // only if deliver succeeds, so a failed delivery loses nothing. Of concurrent watchers
 // with one cursor, one delivers.
 func (w *Watcher) Announce(ctx context.Context, deliver func(Summary) error) (bool, error) {
-	shown, err := w.Show(ctx, func(n *Notice) error { return deliver(summarize(n)) })
+	shown, err := w.Show(ctx, func(n *Update) error { return deliver(summarize(n)) })
 	if errors.Is(err, ErrNotRecorded) {
 		w.app.Warn("%v", err)
 		err = nil

@@ -78,7 +78,7 @@ func (c Codes) Create(ctx context.Context, o core.LinkOptions, q Request) (made 
 	if _, err = r.Admin.InviteSeveral(ctx, o.Code, q.Places, noteFor(made.ID), life()); err != nil {
 		_, _ = c.Endpoint.CancelPairing(context.WithoutCancel(ctx), made.ID) // otherwise it expires unused
 	}
-	return made, apperr.WithHint(err, "the relay did not store the link's registration code; check ace relay status, and try again")
+	return made, apperr.DefaultHint(err, "the relay did not store the link's registration code; check ace relay status, and try again")
 }
 
 // extend makes the unused places of a link's code last as long as the link.

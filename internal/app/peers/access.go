@@ -29,5 +29,5 @@ func (s *Service) ExplainRefusal(ctx context.Context, err error) error {
 	if !ok {
 		return err
 	}
-	return apperr.Hintf(err, "%s", s.Advice(ctx, refusal.Decision))
+	return apperr.SetHint(err, "%s", s.Advice(ctx, refusal.Decision))
 }

@@ -57,21 +57,21 @@ func (s *Service) connectError(ctx context.Context, peer, profile string, failed
 	}
 	code := fault.CodeOf(failed)
 	if code.Category() == fault.Transient && ctx.Err() == nil {
-		return apperr.Hintf(failed, "contact requests are not retried automatically; run the command again later")
+		return apperr.SetHint(failed, "contact requests are not retried automatically; run the command again later")
 	}
 	if code == fault.InvalidArgument && !slices.Contains(s.Identity().Settings.Profiles, profile) {
-		return apperr.Hintf(failed, "enable the profile first: ace profile install %s && ace publish", profile)
+		return apperr.SetHint(failed, "enable the profile first: ace profile install %s && ace publish", profile)
 	}
 	if code == fault.InvalidArgument {
-		return apperr.Hintf(failed, "see which profiles the peer supports: ace lookup %s", peer)
+		return apperr.SetHint(failed, "see which profiles the peer supports: ace lookup %s", peer)
 	}
 	if code != fault.NotPermitted {
 		return failed
 	}
 	if d, err := s.Decide(ctx, peer, access.Queue); err == nil && d.Reason == access.Blocked {
-		return apperr.Hintf(failed, "%s", s.Advice(ctx, d))
+		return apperr.SetHint(failed, "%s", s.Advice(ctx, d))
 	}
-	return apperr.Hintf(failed, "ask the peer to run ace pair and give you the link for ace join; an invitation for ace contact import works too")
+	return apperr.SetHint(failed, "ask the peer to run ace pair and give you the link for ace join; an invitation for ace contact import works too")
 }
 
 // Blocks reports whether the identity itself has blocked a peer.
@@ -137,11 +137,11 @@ func (s *Service) ImportInvitation(ctx context.Context, text []byte) (from core.
 	switch i, malformed := admission.DecodeInvitation(text); {
 	case malformed == nil && i.Permit.Subject != s.ACEID():
 		wrong := fault.New(fault.InvalidAuthorization, "this invitation was made for someone else, not for %s", s.Identity().Name)
-		return from, apperr.Hintf(wrong, "select the invited identity with --as, or ask the peer for a new invitation")
+		return from, apperr.SetHint(wrong, "select the invited identity with --as, or ask the peer for a new invitation")
 	case fault.CodeOf(err).Category() == fault.Local:
 		return from, err
 	}
-	return from, apperr.Hintf(err, "ask the peer for a new invitation, which lasts seven days, or for a short link from ace pair")
+	return from, apperr.SetHint(err, "ask the peer for a new invitation, which lasts seven days, or for a short link from ace pair")
 }
 
 // FindInvitation returns the possible readings of the invitation in a pasted text.

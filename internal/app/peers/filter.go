@@ -103,7 +103,7 @@ func (s *Service) resolveOffline(ctx context.Context, typed string) (string, err
 		return "", unknown
 	case len(peers) > 1:
 		ambiguous := apperr.Usagef("%.80q names %d peers", typed, len(peers))
-		return "", apperr.Hintf(ambiguous, "give the whole handle, such as %s or %s", peers[0].Handle, peers[1].Handle)
+		return "", apperr.SetHint(ambiguous, "give the whole handle, such as %s or %s", peers[0].Handle, peers[1].Handle)
 	default:
 		return peers[0].ID, s.refuseRival(ctx, typed, peers[0].ID)
 	}
@@ -116,7 +116,7 @@ func (s *Service) resolveKnown(ctx context.Context, typed string) (string, error
 	id, err := s.Mailbox().PeerWithHandle(ctx, typed)
 	if id == "" && err == nil {
 		unknown := fault.New(fault.UnknownPeer, "the handle %.80q has not been looked up yet", typed)
-		return "", apperr.Hintf(unknown, "run ace lookup with it once, or use the peer's name from ace contact list")
+		return "", apperr.SetHint(unknown, "run ace lookup with it once, or use the peer's name from ace contact list")
 	}
 	return id, err
 }

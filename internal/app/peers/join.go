@@ -25,11 +25,11 @@ func ParseLink(text string) (pairing.Link, error) {
 	case err == nil:
 		return link, nil
 	case errors.Is(err, pairing.ErrNoLink):
-		return link, apperr.Hintf(app.AsUsage(err), "a link looks like https://relay.example/join#..., and the other person makes it with ace pair or ace room invite")
+		return link, apperr.SetHint(app.AsUsage(err), "a link looks like https://relay.example/join#..., and the other person makes it with ace pair or ace room invite")
 	case errors.Is(err, pairing.ErrSeveral):
-		return link, apperr.Hintf(app.AsUsage(err), "paste only the newest link")
+		return link, apperr.SetHint(app.AsUsage(err), "paste only the newest link")
 	}
-	return link, apperr.Hintf(app.AsUsage(err), "copy the whole link again; if a chat has wrapped it, run ace join alone and paste the whole message")
+	return link, apperr.SetHint(app.AsUsage(err), "copy the whole link again; if a chat has wrapped it, run ace join alone and paste the whole message")
 }
 
 // JoinRequest is the argument of [Service.Join].
@@ -55,7 +55,7 @@ func (s *Service) Join(ctx context.Context, r JoinRequest) (core.Pairing, error)
 		return core.Pairing{}, err
 	}
 	if err := wire.CheckRelayURL(r.Link.Relay, s.app.URLPolicy(s.Identity())); err != nil {
-		return core.Pairing{}, apperr.Hintf(apperr.Usagef("the link is for the development relay %s", r.Link.Relay), "join it with a new identity: ace --as NAME join")
+		return core.Pairing{}, apperr.SetHint(apperr.Usagef("the link is for the development relay %s", r.Link.Relay), "join it with a new identity: ace --as NAME join")
 	}
 	if err := s.CheckLinkAddress(ctx, r.Link); err != nil {
 		return core.Pairing{}, err
@@ -90,17 +90,17 @@ func (s *Service) Join(ctx context.Context, r JoinRequest) (core.Pairing, error)
 		}
 		return p, s.PairingError(p)
 	case errors.Is(err, fault.BlockedAddress):
-		return p, apperr.Hintf(err, "the link's relay has a private address and is not yours; a person can join it with a new identity: ace --as NAME join")
+		return p, apperr.SetHint(err, "the link's relay has a private address and is not yours; a person can join it with a new identity: ace --as NAME join")
 	case errors.As(err, new(*core.NameConflict)):
-		return p, apperr.Hintf(app.AsUsage(err), "choose another name, or add --replace to move the name %s to the maker of this link", r.Petname)
+		return p, apperr.SetHint(app.AsUsage(err), "choose another name, or add --replace to move the name %s to the maker of this link", r.Petname)
 	case errors.Is(err, fault.InvalidArgument):
 		return p, app.AsUsage(err)
 	case errors.Is(err, delivery.ErrChangesPolicy):
 		return p, err
 	case s.Blocks(ctx, r.Link.Inviter):
-		return p, apperr.Hintf(err, "to undo that: %s", s.Command("contact unblock "+s.PeerArgument(ctx, r.Link.Inviter)))
+		return p, apperr.SetHint(err, "to undo that: %s", s.Command("contact unblock "+s.PeerArgument(ctx, r.Link.Inviter)))
 	case errors.Is(err, fault.NotPermitted): // the relay does not reveal a block (07#send)
-		return p, apperr.Hintf(fault.New(fault.NotPermitted, "the person who made the link does not accept your request"),
+		return p, apperr.SetHint(fault.New(fault.NotPermitted, "the person who made the link does not accept your request"),
 			"ask them for a new link; if they have blocked you, they must first run ace contact unblock")
 	case !p.Unfinished() || apperr.NetworkHint(err) != "" || errors.Is(context.Cause(ctx), context.Canceled):
 		return p, err

@@ -40,9 +40,9 @@ func (s *Service) refuseRival(ctx context.Context, typed, peer string) error {
 	}
 	ambiguous := apperr.Usagef("%.80q could mean two peers", typed)
 	if rival.Target == "" {
-		return apperr.Hintf(undecidedName{ambiguous}, "it is also the name of a link that nobody has used yet; for the other peer, give %s", peer)
+		return apperr.SetHint(undecidedName{ambiguous}, "it is also the name of a link that nobody has used yet; for the other peer, give %s", peer)
 	}
-	return apperr.Hintf(ambiguous, "it is also the name of %s; give %s for that one, or %s for the other", rival.Kind, rival.Target, peer)
+	return apperr.SetHint(ambiguous, "it is also the name of %s; give %s for that one, or %s for the other", rival.Kind, rival.Target, peer)
 }
 
 // NamesContact reports whether text is a petname in any case, or the start of a contact's ID.

@@ -29,6 +29,6 @@ func (s *Service) LeaveLinkToOwner(ctx context.Context, peer string) error {
 	if err != nil || len(links) == 0 {
 		return err
 	}
-	return apperr.Hintf(fmt.Errorf("%s has used a link about which only the owner decides: %w", peer, refusal),
+	return apperr.SetHint(fmt.Errorf("%s has used a link about which only the owner decides: %w", peer, refusal),
 		"ask the owner to run ace contact accept or ace contact reject for this peer")
 }

@@ -55,7 +55,7 @@ func (s *Service) CreateLink(ctx context.Context, o core.LinkOptions) (core.Crea
 	}
 	if works && !o.Replace && !s.HasLink(ctx, o.Petname) {
 		conflict := fault.Wrapf(fault.InvalidArgument, &core.NameConflict{Name: o.Petname, Holder: holder}, "%s is already your contact", o.Petname)
-		return core.CreatedLink{}, apperr.Hintf(app.AsUsage(conflict), "choose another name, or make a new link whose user takes over this one: %s",
+		return core.CreatedLink{}, apperr.SetHint(app.AsUsage(conflict), "choose another name, or make a new link whose user takes over this one: %s",
 			s.Command("pair "+quoteName(o.Petname)+" --replace"))
 	}
 	ctx, cancel := s.app.Deadline(ctx)
@@ -73,7 +73,7 @@ func (s *Service) CheckHomeRelay() error {
 		return s.app.ErrNoRelay(s.Identity())
 	}
 	if s.app.IsTemporary(s.Identity(), s.Relay()) {
-		return apperr.Hintf(apperr.Usagef("%s is not the home relay of %s", s.Relay(), s.Identity().Name),
+		return apperr.SetHint(apperr.Usagef("%s is not the home relay of %s", s.Relay(), s.Identity().Name),
 			"leave out --relay, or move there first: %s", s.Command("identity move "+s.Relay()))
 	}
 	return nil
@@ -165,7 +165,7 @@ func (n Naming) Accept(ctx context.Context, s *Service) (core.Contact, error) {
 		return core.Contact{}, err
 	}
 	if current.Name != "" && current.Describe() != n.Describe() {
-		return core.Contact{}, apperr.Hintf(apperr.Usagef("the names have changed since you were asked"), "accept again to see what changes now")
+		return core.Contact{}, apperr.SetHint(apperr.Usagef("the names have changed since you were asked"), "accept again to see what changes now")
 	}
 	warn := s.lostRules(ctx, n.Peer, current.Name)
 	c, _, err := s.Endpoint().Contact(ctx, n.Peer)
@@ -201,7 +201,7 @@ func (s *Service) CancelPairing(ctx context.Context, typed string) (core.Pairing
 		id = open
 	}
 	if !slices.ContainsFunc(list, func(p core.Pairing) bool { return p.ID == id }) { // typed may be a link, so do not quote it
-		return core.Pairing{}, apperr.Hintf(apperr.Usagef("no link has that ID, and no unused one has that name"), "list them: %s", s.Command("pair --list"))
+		return core.Pairing{}, apperr.SetHint(apperr.Usagef("no link has that ID, and no unused one has that name"), "list them: %s", s.Command("pair --list"))
 	}
 	p, err := s.Endpoint().CancelPairing(ctx, id)
 	if in, found := s.roomOf(ctx, p); found && (errors.Is(err, fault.InvalidArgument) || p.State == core.PairingUsed) {
@@ -220,7 +220,7 @@ func (s *Service) CancelPairing(ctx context.Context, typed string) (core.Pairing
 func (s *Service) usedLinkError(ctx context.Context, p core.Pairing) error {
 	revoke := s.Command("contact revoke " + p.Peer)
 	if p.Joining {
-		return apperr.Hintf(apperr.Usagef("you have already used this link, which %s made", p.Peer), "to end the contact: %s", revoke)
+		return apperr.SetHint(apperr.Usagef("you have already used this link, which %s made", p.Peer), "to end the contact: %s", revoke)
 	}
 	who := p.Peer
 	if p.DisplayName != "" {
@@ -232,9 +232,9 @@ func (s *Service) usedLinkError(ctx context.Context, p core.Pairing) error {
 		again = s.Command("pair " + quoteName(p.Petname) + " --replace --confirm")
 	}
 	if c, _, err := s.Endpoint().Contact(ctx, p.Peer); err == nil && c.State != view.StateAdmitted {
-		return apperr.Hintf(used, "that peer is no longer your contact; to make a new link: %s", again)
+		return apperr.SetHint(used, "that peer is no longer your contact; to make a new link: %s", again)
 	}
-	return apperr.Hintf(used, "if that is the wrong person, run %s, and then make a new link: %s", revoke, again)
+	return apperr.SetHint(used, "if that is the wrong person, run %s, and then make a new link: %s", revoke, again)
 }
 
 func unfinishedNamed(list []core.Pairing, petname string) (core.Pairing, bool) {
@@ -321,16 +321,16 @@ func (s *Service) PairingError(p core.Pairing) error {
 		return nil
 	}
 	if p.Joining && p.ForRoom {
-		return apperr.Hintf(app.LinkError(p.State, p.ExpiresAt), "ask for a new link, which the room's owner makes with ace room invite")
+		return apperr.SetHint(app.LinkError(p.State, p.ExpiresAt), "ask for a new link, which the room's owner makes with ace room invite")
 	}
 	if p.Joining {
 		return app.LinkError(p.State, p.ExpiresAt)
 	}
 	again := s.Command(strings.TrimSpace("pair " + quoteName(p.Petname)))
 	if p.State == core.PairingExpired {
-		return apperr.Hintf(fault.New(fault.Expired, "the link expired unused"), "make a new one: %s", again)
+		return apperr.SetHint(fault.New(fault.Expired, "the link expired unused"), "make a new one: %s", again)
 	}
-	return apperr.Hintf(fault.New(fault.NotPermitted, "the link was %s, and no longer works", p.State), "to make a new one: %s", again)
+	return apperr.SetHint(fault.New(fault.NotPermitted, "the link was %s, and no longer works", p.State), "to make a new one: %s", again)
 }
 
 // DescribePairing returns a pairing with the peer's current petname and the safety words.
@@ -415,10 +415,10 @@ func (s *Service) resolvePairing(ctx context.Context, typed string) (string, err
 	case p.Petname == "": // the name went to another peer during the fetch
 		return "", nil
 	case p.State == core.PairingConfirming:
-		return "", apperr.Hintf(undecidedName{fault.New(fault.UnknownPeer, "%s has used your link, and you have not decided whether that is %s", p.Peer, p.Petname)},
+		return "", apperr.SetHint(undecidedName{fault.New(fault.UnknownPeer, "%s has used your link, and you have not decided whether that is %s", p.Peer, p.Petname)},
 			"to see who it is and decide: %s", again)
 	case p.Joining && p.Unfinished() && holder != "" && holder != p.Peer:
-		return "", apperr.Hintf(undecidedName{fault.New(fault.UnknownPeer, "the name %s moves to the maker of a link, who has not answered yet", p.Petname)},
+		return "", apperr.SetHint(undecidedName{fault.New(fault.UnknownPeer, "the name %s moves to the maker of a link, who has not answered yet", p.Petname)},
 			"try again after they have answered, or stop joining: %s; for the peer that had the name before, give %s", s.Command("pair --cancel "+p.ID), holder)
 	case p.Peer != "":
 		return p.Peer, nil
@@ -427,7 +427,7 @@ func (s *Service) resolvePairing(ctx context.Context, typed string) (string, err
 	if holder != "" {
 		hint += "; for the peer that had the name before, give " + holder
 	}
-	return "", apperr.Hintf(undecidedName{fault.New(fault.UnknownPeer, "%s has not used your link yet", p.Petname)}, "%s", hint)
+	return "", apperr.SetHint(undecidedName{fault.New(fault.UnknownPeer, "%s has not used your link yet", p.Petname)}, "%s", hint)
 }
 
 // HasLink reports whether a pairing for a petname is unfinished.

@@ -18,7 +18,7 @@ func (s *Service) ResolveRecipient(ctx context.Context, typed string) (string, e
 	peer, name, addressed := s.CutAgent(ctx, typed)
 	switch address, err := s.RoomAddress(ctx, peer); {
 	case address != "" && addressed:
-		return "", apperr.Hintf(apperr.Usagef("%q is a room, which has no agents of its own", peer), "address the agent of one member as ROOM/MEMBER+NAME")
+		return "", apperr.SetHint(apperr.Usagef("%q is a room, which has no agents of its own", peer), "address the agent of one member as ROOM/MEMBER+NAME")
 	case address != "" || err != nil:
 		return address, err
 	case !addressed:

@@ -78,13 +78,13 @@ func (s *Service) DeclinedError(ctx context.Context, peer string) error {
 func acceptFailed(err error) error {
 	switch unanswered := errors.Is(err, delivery.ErrNoReply); {
 	case unanswered && fault.CodeOf(err) != "" && !fault.CodeOf(err).Retryable():
-		return apperr.Hintf(err, "the peer is admitted but was not notified, perhaps because its key changed; its next ace connect is accepted automatically")
+		return apperr.SetHint(err, "the peer is admitted but was not notified, perhaps because its key changed; its next ace connect is accepted automatically")
 	case unanswered:
-		return apperr.Hintf(err, "the peer is admitted but was not notified; accept again to resend the reply")
+		return apperr.SetHint(err, "the peer is admitted but was not notified; accept again to resend the reply")
 	case errors.Is(err, fault.StalePeerBinding):
-		return apperr.Hintf(err, "the request's signing key is no longer valid, so the peer must ask again; remove this request with ace contact reject")
+		return apperr.SetHint(err, "the request's signing key is no longer valid, so the peer must ask again; remove this request with ace contact reject")
 	case errors.Is(err, fault.UnsupportedSchema):
-		return apperr.Hintf(err, "enable the profile with ace profile install and accept again, or decline with ace contact reject")
+		return apperr.SetHint(err, "enable the profile with ace profile install and accept again, or decline with ace contact reject")
 	}
 	return err
 }
@@ -109,7 +109,7 @@ func noRequest(err error) error {
 	if !errors.Is(err, fault.InvalidArgument) {
 		return err
 	}
-	return apperr.Hintf(err, "fetch new requests with ace pull, then list them with ace contact requests")
+	return apperr.SetHint(err, "fetch new requests with ace pull, then list them with ace contact requests")
 }
 
 // nameRequester sets a petname only if the peer has a pending request.

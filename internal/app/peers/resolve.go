@@ -34,10 +34,10 @@ func (s *Service) Resolve(ctx context.Context, typed string) (string, error) {
 		return id, err
 	}
 	if elsewhere, _ := s.Mailbox().PeersWithShortHandle(ctx, typed); len(elsewhere) > 0 { // a failing store has been reported above
-		return "", apperr.Hintf(err, "you know that handle only at another relay; give %s, or %s for your own relay", elsewhere[0].Handle, address)
+		return "", apperr.SetHint(err, "you know that handle only at another relay; give %s, or %s for your own relay", elsewhere[0].Handle, address)
 	}
 	if other, _ := s.namesake(ctx, typed, ""); other != "" {
-		return "", apperr.Hintf(err, namesakeHint, other, address)
+		return "", apperr.SetHint(err, namesakeHint, other, address)
 	}
 	if err := s.refuseTypo(ctx, typed); err != nil {
 		return "", err
@@ -116,16 +116,16 @@ func (s *Service) firstMeaning(ctx context.Context, typed string) (string, error
 	case errors.Is(err, fault.InvalidArgument):
 		return "", app.AsUsage(err)
 	case errors.Is(err, fault.UnknownPeer) && userinput.IsIDPrefix(typed):
-		return "", apperr.Hintf(apperr.Usagef("%q is not the start of a known peer's ID", typed), "give the full ACE ID, or @name@host")
+		return "", apperr.SetHint(apperr.Usagef("%q is not the start of a known peer's ID", typed), "give the full ACE ID, or @name@host")
 	case errors.Is(err, fault.UnknownPeer) && !strings.Contains(typed, "@"):
 		if members := s.membersNamed(ctx, userinput.Trim(typed)); len(members) > 0 {
-			return "", apperr.Hintf(err, "did you mean %s? A member of a room is named ROOM/MEMBER", strings.Join(members, " or "))
+			return "", apperr.SetHint(err, "did you mean %s? A member of a room is named ROOM/MEMBER", strings.Join(members, " or "))
 		}
-		return "", apperr.Hintf(err, "a peer is an ACE ID, @name@host, a handle at your relay, or a name given with ace contact name")
+		return "", apperr.SetHint(err, "a peer is an ACE ID, @name@host, a handle at your relay, or a name given with ace contact name")
 	case errors.Is(err, fault.UnknownPeer):
 		return "", fmt.Errorf("cannot find %.80q: %w", userinput.Peer(typed), err)
 	case strings.Contains(typed, "@") && fault.CodeOf(err).Category() == fault.Transient:
-		return "", apperr.Hintf(err, "nothing was queued or changed, because only that relay can resolve the handle; try again later, or give the ACE ID")
+		return "", apperr.SetHint(err, "nothing was queued or changed, because only that relay can resolve the handle; try again later, or give the ACE ID")
 	}
 	return id, err
 }

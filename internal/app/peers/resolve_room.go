@@ -26,7 +26,7 @@ func (s *Service) RoomAddress(ctx context.Context, typed string) (string, error)
 		if _, found, err := s.Rooms().Find(ctx, id); err != nil || found {
 			return typed, err
 		}
-		return "", apperr.Hintf(fault.New(fault.UnknownPeer, "you have no room with the ID %s", id), "list your rooms: %s", s.Command("room list"))
+		return "", apperr.SetHint(fault.New(fault.UnknownPeer, "you have no room with the ID %s", id), "list your rooms: %s", s.Command("room list"))
 	}
 	if typed == "" || wire.IsACEID(typed) || strings.Contains(typed, "@") {
 		return "", nil
@@ -38,11 +38,11 @@ func (s *Service) RoomAddress(ctx context.Context, typed string) (string, error)
 		join, waits := s.JoinOfRoom(ctx, name)
 		if r, found, err = s.Rooms().Find(ctx, name); err == nil && !found && waits {
 			progress := s.ProgressOf(ctx, join)
-			return "", apperr.Hintf(fault.New(fault.UnknownPeer, "you have no room or contact named %s yet, and %s", termtext.Line(name), progress.State),
+			return "", apperr.SetHint(fault.New(fault.UnknownPeer, "you have no room or contact named %s yet, and %s", termtext.Line(name), progress.State),
 				"%s; if you mean a handle, write @name@host", progress.Next)
 		}
 		if err == nil && !found && s.hasAccepted(ctx, name) {
-			return "", apperr.Hintf(fault.New(fault.UnknownPeer, "you have not entered %s yet: its owner has not answered your acceptance", termtext.Line(name)),
+			return "", apperr.SetHint(fault.New(fault.UnknownPeer, "you have not entered %s yet: its owner has not answered your acceptance", termtext.Line(name)),
 				"the owner must run ace pull or ace listen; then try again")
 		}
 	}
@@ -58,7 +58,7 @@ func (s *Service) RoomAddress(ctx context.Context, typed string) (string, error)
 		if rival.Target != "" {
 			hint += ", and the other one is " + rival.Target
 		}
-		return "", apperr.Hintf(apperr.Usagef("%q is the name of both a room and %s", typed, rival.Kind), "%s", hint)
+		return "", apperr.SetHint(apperr.Usagef("%q is the name of both a room and %s", typed, rival.Kind), "%s", hint)
 	}
 	return room.Address(r.ID), nil
 }

@@ -31,7 +31,7 @@ func (s *Service) resolveShort(ctx context.Context, typed string) (string, error
 				return "", err
 			}
 			if other != "" {
-				return "", apperr.Hintf(apperr.Usagef("%.80q could mean two peers", typed), namesakeHint, other, address)
+				return "", apperr.SetHint(apperr.Usagef("%.80q could mean two peers", typed), namesakeHint, other, address)
 			}
 			ids = append(ids, id)
 		}
@@ -54,7 +54,7 @@ func (s *Service) resolveShort(ctx context.Context, typed string) (string, error
 	case 1:
 		return ids[0], nil
 	}
-	return "", apperr.Hintf(apperr.Usagef("%.80q names %d peers", typed, len(ids)),
+	return "", apperr.SetHint(apperr.Usagef("%.80q names %d peers", typed, len(ids)),
 		"give more of the ID, such as %s or %s", view.ShortID(ids[0]), view.ShortID(ids[1]))
 }
 
@@ -103,7 +103,7 @@ func (s *Service) refuseTypo(ctx context.Context, typed string) error {
 	if err != nil || len(similar) == 0 {
 		return err
 	}
-	return apperr.Hintf(fault.New(fault.UnknownPeer, "no contact is named %.80q", typed), namesakeHint, similar[0].Name, s.atOwnRelay(typed))
+	return apperr.SetHint(fault.New(fault.UnknownPeer, "no contact is named %.80q", typed), namesakeHint, similar[0].Name, s.atOwnRelay(typed))
 }
 
 // isStrangersHandle reports whether typed names id only as a handle at the own relay,

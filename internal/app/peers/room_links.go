@@ -39,7 +39,7 @@ func (s *Service) openRoomLink(ctx context.Context, list []core.Pairing, name st
 	for _, p := range list {
 		if found && !p.Joining && p.Room == in.ID && p.State == core.PairingWaiting {
 			if id != "" {
-				return "", apperr.Hintf(apperr.Usagef("%s has several open links", in.Name), "give the ID of one: %s", s.Command("room show "+in.Name))
+				return "", apperr.SetHint(apperr.Usagef("%s has several open links", in.Name), "give the ID of one: %s", s.Command("room show "+in.Name))
 			}
 			id = p.ID
 		}
@@ -51,9 +51,9 @@ func (s *Service) openRoomLink(ctx context.Context, list []core.Pairing, name st
 func (s *Service) usedRoomLinkError(p core.Pairing, in room.Room) error {
 	switch {
 	case p.Joining:
-		return apperr.Hintf(apperr.Usagef("you have already used this link for %s", in.Name), "to leave the room: %s", s.Command("room leave "+in.Name))
+		return apperr.SetHint(apperr.Usagef("you have already used this link for %s", in.Name), "to leave the room: %s", s.Command("room leave "+in.Name))
 	case p.Link == "":
-		return apperr.Hintf(apperr.Usagef("all places of the link are taken"), "to see who has joined: %s", s.Command("room show "+in.Name))
+		return apperr.SetHint(apperr.Usagef("all places of the link are taken"), "to see who has joined: %s", s.Command("room show "+in.Name))
 	}
-	return apperr.Hintf(apperr.Usagef("%s has already joined with this link", p.Peer), "if that is the wrong person: %s", s.Command("room remove "+in.Name+" "+p.Peer))
+	return apperr.SetHint(apperr.Usagef("%s has already joined with this link", p.Peer), "if that is the wrong person: %s", s.Command("room remove "+in.Name+" "+p.Peer))
 }

@@ -42,7 +42,7 @@ func CheckCopy(ctx context.Context, c *keystore.BackupContents, path string) (*s
 // WithBackupHint adds a hint to the error for a wrong backup passphrase.
 func WithBackupHint(err error) error {
 	if errors.Is(err, fault.IdentityUnavailable) {
-		return apperr.WithHint(err, "pass the backup's own passphrase with --backup-passphrase-file, -fd or -command")
+		return apperr.DefaultHint(err, "pass the backup's own passphrase with --backup-passphrase-file, -fd or -command")
 	}
 	return err
 }

@@ -120,7 +120,7 @@ func (c *Change) PlanDelegation() {
 func (c *Change) Delegate() error {
 	_, err := c.Identity.Store.Delegate(c.renewal(), c.options.Now)
 	if errors.Is(err, fault.InvalidArgument) && c.log.Budget().Emergency() {
-		return apperr.Hintf(err, "the remaining room is reserved for emergencies; ace identity recover frees the room used under the current root")
+		return apperr.SetHint(err, "the remaining room is reserved for emergencies; ace identity recover frees the room used under the current root")
 	}
 	c.event = audit.KeyDelegated
 	return err
@@ -135,7 +135,7 @@ func (c *Change) CheckRoutine() error {
 	if c.log.Budget().Routine() {
 		return nil
 	}
-	return apperr.Hintf(fault.New(fault.InvalidArgument, "the log has room for only %s, reserved for emergencies", view.Count(c.log.Budget().Appends(), "more event")),
+	return apperr.SetHint(fault.New(fault.InvalidArgument, "the log has room for only %s, reserved for emergencies", view.Count(c.log.Budget().Appends(), "more event")),
 		"ace identity recover frees the room used under the current root; to use the reserve instead, pass --emergency")
 }
 

@@ -39,7 +39,7 @@ func (c *Change) Finish(ctx context.Context) (o Outcome, err error) {
 	if c.options.Offline || err != nil {
 		o.NextSteps = slices.Insert(o.NextSteps, 0, "publish the new key, or the relay will refuse this identity: "+c.ace("publish"))
 	}
-	return o, apperr.WithHint(err, "the new keys are saved; to publish them: %s", c.ace("publish"))
+	return o, apperr.DefaultHint(err, "the new keys are saved; to publish them: %s", c.ace("publish"))
 }
 
 // announce publishes the new key and sends the new permits. It returns how many contacts

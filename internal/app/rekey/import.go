@@ -50,14 +50,14 @@ func (i *Import) Check(ctx context.Context, a *app.App, offline bool) error {
 	urls := a.URLPolicy(&app.Identity{Settings: *s})
 	found, err := a.CompareLog(ctx, s.Relay, log, urls, a.Now())
 	if errors.Is(err, fault.KELConflict) {
-		return apperr.Hintf(err, outdatedExportHint)
+		return apperr.SetHint(err, outdatedExportHint)
 	}
 	var own core.OwnRecord
 	if err == nil {
 		own, err = a.LookupOwn(ctx, s.Relay, log.ACEID(), urls, a.Now())
 	}
 	if err != nil {
-		return apperr.WithHint(err, "nothing was imported; try again, or pass --offline and set the card and handle yourself")
+		return apperr.DefaultHint(err, "nothing was imported; try again, or pass --offline and set the card and handle yourself")
 	}
 	i.RelayCheck = string(found)
 	i.adoptCard(own.Card)

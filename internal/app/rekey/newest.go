@@ -43,11 +43,11 @@ func checkKey(ctx context.Context, a *app.App, s *app.Session) error {
 	err := s.Endpoint().KeyAtRelay(ctx)
 	switch {
 	case errors.Is(err, fault.KELConflict):
-		return apperr.Hintf(err, newestHint)
+		return apperr.SetHint(err, newestHint)
 	case errors.Is(err, fault.IdentityUnavailable):
-		return apperr.Hintf(err, clockHint)
+		return apperr.SetHint(err, clockHint)
 	case err != nil:
-		return apperr.Hintf(err, relayFirstHint)
+		return apperr.SetHint(err, relayFirstHint)
 	}
 	return nil
 }
@@ -60,7 +60,7 @@ func checkClock(ctx context.Context, a *app.App, relay string, urls wire.URLPoli
 	if health.Date == 0 || ahead <= wire.TimestampWindowSeconds {
 		return nil
 	}
-	return apperr.Hintf(fault.New(fault.IdentityUnavailable, "the clock of this machine is %d s ahead of the relay %s", ahead, relay), clockHint)
+	return apperr.SetHint(fault.New(fault.IdentityUnavailable, "the clock of this machine is %d s ahead of the relay %s", ahead, relay), clockHint)
 }
 
 // The hints for the checks that precede a key change.
@@ -81,7 +81,7 @@ func OutdatedLog(relay string, log, served *kel.State, outcome kel.Outcome, err 
 	case outcome == kel.Recovered:
 		what = "has a newer log: the identity was recovered with its recovery key"
 	}
-	return apperr.Hintf(fault.New(fault.KELConflict, "the relay %s %s", relay, what), newestHint)
+	return apperr.SetHint(fault.New(fault.KELConflict, "the relay %s %s", relay, what), newestHint)
 }
 
 // servedLog returns the newest log that the identity's relays serve, or nil, and the
@@ -91,7 +91,7 @@ func servedLog(ctx context.Context, a *app.App, s *app.Session) (*kel.State, str
 	defer cancel()
 	own, relay, err := s.Endpoint().LookupOwn(ctx)
 	if err != nil {
-		return nil, "", apperr.Hintf(err, relayFirstHint)
+		return nil, "", apperr.SetHint(err, relayFirstHint)
 	}
 	return own.Log, relay, nil
 }

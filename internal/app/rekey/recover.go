@@ -106,7 +106,7 @@ func (r *Recovery) gather(ctx context.Context) error {
 		return err
 	}
 	if r.Log == nil && r.relay != "" {
-		return apperr.Hintf(fault.New(fault.UnknownPeer, "the relay %s serves no log of %s", r.relay, r.ACEID), "pass a copy of the log with --kel FILE, or another relay with --from-relay URL")
+		return apperr.SetHint(fault.New(fault.UnknownPeer, "the relay %s serves no log of %s", r.relay, r.ACEID), "pass a copy of the log with --kel FILE, or another relay with --from-relay URL")
 	}
 	if r.Log == nil {
 		return apperr.Usagef("there is no log of %s on this machine; pass --from-relay URL or --kel FILE", r.ACEID)
@@ -157,7 +157,7 @@ func (r *Recovery) fetchLog(ctx context.Context) error {
 			r.app.Warn("could not get the log from the home relay: %v", err)
 			return nil
 		}
-		return apperr.Hintf(err, relayFirstHint)
+		return apperr.SetHint(err, relayFirstHint)
 	}
 	if err != nil || r.own.Log == nil {
 		return err
@@ -173,7 +173,7 @@ func (r *Recovery) fetchLog(ctx context.Context) error {
 // merge adds a log. Conflicting logs are acceptable if they have the same root.
 func (r *Recovery) merge(log *kel.State, source string) error {
 	if log.ACEID() != r.ACEID {
-		return apperr.Hintf(fault.New(fault.KELConflict, "%s has the log of %s, but the recovery key belongs to %s", source, log.ACEID(), r.ACEID), "use the log and the recovery key of the same identity")
+		return apperr.SetHint(fault.New(fault.KELConflict, "%s has the log of %s, but the recovery key belongs to %s", source, log.ACEID(), r.ACEID), "use the log and the recovery key of the same identity")
 	}
 	r.Sources = append(r.Sources, source)
 	_, after, err := kel.Reconcile(r.Log, log)
@@ -184,7 +184,7 @@ func (r *Recovery) merge(log *kel.State, source string) error {
 	if start := r.Log.EpochStart(); start == log.EpochStart() && r.Log.Events()[start].Hash == log.Events()[start].Hash {
 		return nil
 	}
-	return apperr.Hintf(err, "the logs from %s and %s have different roots; use an empty --home folder and pass the log that matches your recovery key with --kel", r.Sources[0], source)
+	return apperr.SetHint(err, "the logs from %s and %s have different roots; use an empty --home folder and pass the log that matches your recovery key with --kel", r.Sources[0], source)
 }
 
 // lastCard returns the issuedAt of the card that the relay served, or 0. Peers that
@@ -223,7 +223,7 @@ func (r *Recovery) Begin(ctx context.Context, o Options) (*Change, error) {
 		r.app.Warn("without the passphrase of %s, the recovery keeps its settings, contacts and blocks, but sets its messages aside", r.Identity.Name)
 		err = c.planLocked()
 	case errors.Is(err, fault.IdentityUnavailable):
-		err = apperr.Hintf(err, "pass the passphrase with --passphrase-file, or unlock the keyring; if it is lost, add --passphrase-lost")
+		err = apperr.SetHint(err, "pass the passphrase with --passphrase-file, or unlock the keyring; if it is lost, add --passphrase-lost")
 	}
 	if err != nil {
 		return nil, err

@@ -59,10 +59,10 @@ func RestoreBackup(ctx context.Context, a *app.App, backup io.Reader, info keyst
 	case id == nil:
 		id, r.Backup, err = r.restoreIdentity(ctx, backup, cmp.Or(o.Name, info.Name))
 	case o.Name != "" && o.Name != id.Name:
-		err = apperr.Hintf(apperr.Usagef("the identity in the backup already exists as %s: two copies could sign conflicting key events", id.Name),
+		err = apperr.SetHint(apperr.Usagef("the identity in the backup already exists as %s: two copies could sign conflicting key events", id.Name),
 			"to restore the messages and contacts of %s, omit --name", id.Name)
 	case !info.Store:
-		err = apperr.Hintf(apperr.Usagef("the identity already exists as %s, and the backup has no messages or contacts to restore", id.Name),
+		err = apperr.SetHint(apperr.Usagef("the identity already exists as %s, and the backup has no messages or contacts to restore", id.Name),
 			"use a backup made with --include store; to restore the keys, first move the folder %s out of the ace data folder", id.Store.Dir())
 	default:
 		r.Backup, err = r.restoreStore(ctx, backup, id)
@@ -78,7 +78,7 @@ func RestoreBackup(ctx context.Context, a *app.App, backup io.Reader, info keyst
 // restoreIdentity creates a new local identity from a backup.
 func (r *Restore) restoreIdentity(ctx context.Context, backup io.Reader, name string) (*app.Identity, *keystore.BackupContents, error) {
 	if err := app.CheckName(name); err != nil {
-		return nil, nil, apperr.Hintf(err, "choose another name with --name")
+		return nil, nil, apperr.SetHint(err, "choose another name with --name")
 	}
 	if err := r.app.KeepDefault(name); err != nil {
 		return nil, nil, err
@@ -88,14 +88,14 @@ func (r *Restore) restoreIdentity(ctx context.Context, backup io.Reader, name st
 		Check: func(c *keystore.BackupContents, path string) (bool, error) { return r.check(ctx, c, path) },
 	}, r.now)
 	if errors.Is(err, fault.InvalidArgument) {
-		return nil, nil, apperr.Hintf(app.AsUsage(err), "choose another name with --name, or another --home")
+		return nil, nil, apperr.SetHint(app.AsUsage(err), "choose another name with --name, or another --home")
 	}
 	if err != nil {
 		return nil, nil, WithBackupHint(err)
 	}
 	if r.closedSince {
 		if err := r.settings.Write(s.Dir()); err != nil {
-			return nil, nil, apperr.Hintf(err, "the identity is restored, but open to strangers; to close it: %s", r.app.CommandLine(name, "card set --contact closed"))
+			return nil, nil, apperr.SetHint(err, "the identity is restored, but open to strangers; to close it: %s", r.app.CommandLine(name, "card set --contact closed"))
 		}
 		r.app.Warn("the backup is open to strangers, but the published card is closed, so %s stays closed; to open it: %s", name, r.app.CommandLine(name, ReopenCommand))
 	}
@@ -106,7 +106,7 @@ func (r *Restore) restoreIdentity(ctx context.Context, backup io.Reader, name st
 // unsettled until it has registered there.
 func (r *Restore) check(ctx context.Context, c *keystore.BackupContents, path string) (unsettled bool, err error) {
 	if r.settings, err = config.ParseSettings(config.SettingsFile, c.Settings()); err != nil {
-		return false, apperr.Hintf(fault.Wrapf(fault.StorageFailed, err, "cannot read the settings in the backup"), "the backup may come from a newer release; update ace")
+		return false, apperr.SetHint(fault.Wrapf(fault.StorageFailed, err, "cannot read the settings in the backup"), "the backup may come from a newer release; update ace")
 	}
 	r.app.TrustRelays(r.settings.RelayKeys)
 	if r.Contents, err = CheckCopy(ctx, c, path); err != nil {
@@ -132,7 +132,7 @@ func (r *Restore) checkStillOpen(ctx context.Context, aceID string) error {
 	defer cancel()
 	own, err := r.app.LookupOwn(ctx, r.settings.Relay, aceID, r.urlPolicy(), r.now)
 	if err != nil {
-		return apperr.WithHint(err, "nothing was restored; try again, or pass --offline")
+		return apperr.DefaultHint(err, "nothing was restored; try again, or pass --offline")
 	}
 	r.settings.Contact, r.closedSince = contactSetting(r.settings.Contact, own.Card)
 	return nil
@@ -159,7 +159,7 @@ func (r *Restore) compare(ctx context.Context, log *kel.State) (string, error) {
 	found, err := r.app.CompareLog(ctx, r.settings.Relay, log, r.urlPolicy(), r.now)
 	switch {
 	case errors.Is(err, fault.KELConflict):
-		return "", apperr.Hintf(err, "%s", app.BehindHint)
+		return "", apperr.SetHint(err, "%s", app.BehindHint)
 	case err != nil && (fault.CodeOf(err).Category() == fault.Transient || ctx.Err() != nil):
 		r.app.Warn("the relay %s is unreachable: %s", r.settings.Relay, termtext.Line(err.Error()))
 		return checkFailed, nil

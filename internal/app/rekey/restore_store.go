@@ -81,7 +81,7 @@ func (r *Restore) checkReplaceable(ctx context.Context, id *app.Identity) error 
 	if err != nil || !s.Exists || s.Emptied || s.Damage != "" {
 		return err
 	}
-	return apperr.Hintf(apperr.Usagef("the identity in the backup already exists as %s, and its store is not known to be damaged", id.Name),
+	return apperr.SetHint(apperr.Usagef("the identity in the backup already exists as %s, and its store is not known to be damaged", id.Name),
 		"to replace its messages and contacts with the backup's, pass --replace-store; the current store is kept in a subfolder")
 }
 
@@ -91,12 +91,12 @@ func (r *Restore) checkDecrypts(ctx context.Context, id *app.Identity, snapshot 
 	const wholeBackup = "to restore the backup's keys too, first move the folder %s out of the ace data folder"
 	pass, err := r.app.PassphraseIfEncrypted(ctx, id)
 	if err != nil {
-		return apperr.WithHint(err, wholeBackup, id.Store.Dir())
+		return apperr.DefaultHint(err, wholeBackup, id.Store.Dir())
 	}
 	defer clear(pass)
 	keys, err := id.Store.Unlock(pass, r.now)
 	if err != nil {
-		return apperr.WithHint(r.app.WrongPassphrase(id, err, pass), wholeBackup, id.Store.Dir())
+		return apperr.DefaultHint(r.app.WrongPassphrase(id, err, pass), wholeBackup, id.Store.Dir())
 	}
 	defer keys.Destroy()
 	db, err := store.Open(ctx, snapshot, keys.Vault)
@@ -111,5 +111,5 @@ func (r *Restore) checkDecrypts(ctx context.Context, id *app.Identity, snapshot 
 	if err := errors.Join(err, db.Close()); err != nil || damaged == 0 {
 		return err
 	}
-	return apperr.Hintf(fault.New(fault.StorageFailed, "the keys of %s cannot decrypt the messages in the backup", id.Name), wholeBackup, id.Store.Dir())
+	return apperr.SetHint(fault.New(fault.StorageFailed, "the keys of %s cannot decrypt the messages in the backup", id.Name), wholeBackup, id.Store.Dir())
 }

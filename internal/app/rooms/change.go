@@ -54,7 +54,7 @@ func (r Service) Invite(ctx context.Context, in room.Room, peer string) (view.Ro
 	}
 	result, err := r.change(ctx, in, peer, action, r.s.Rooms().Invite)
 	if errors.Is(err, fault.NotPermitted) {
-		err = apperr.WithHint(err, "give them a link instead: %s", r.s.Command("room invite "+in.Name))
+		err = apperr.DefaultHint(err, "give them a link instead: %s", r.s.Command("room invite "+in.Name))
 	}
 	return result, err
 }
@@ -222,7 +222,7 @@ func (r Service) FindInvitation(ctx context.Context, typed string) (room.Invitat
 	case err != nil:
 		return room.Invitation{}, err
 	case len(list) == 0:
-		return room.Invitation{}, apperr.Hintf(fault.New(fault.UnknownPeer, "you have no invitation to %.80q", typed), "list the invitations: %s", r.s.Command("room list"))
+		return room.Invitation{}, apperr.SetHint(fault.New(fault.UnknownPeer, "you have no invitation to %.80q", typed), "list the invitations: %s", r.s.Command("room list"))
 	case len(list) == 1:
 		return list[0], nil
 	}
@@ -234,7 +234,7 @@ func (r Service) FindInvitation(ctx context.Context, typed string) (room.Invitat
 			choices = append(choices, view.ShellQuote(i.Title+"@"+cmp.Or(r.petname(ctx, i.Peer), i.Peer)))
 		}
 	}
-	return room.Invitation{}, apperr.Hintf(apperr.Usagef("%d invitations match %s", len(list), typed), "give one of: %s", strings.Join(choices, ", "))
+	return room.Invitation{}, apperr.SetHint(apperr.Usagef("%d invitations match %s", len(list), typed), "give one of: %s", strings.Join(choices, ", "))
 }
 
 // Accept accepts an invitation. The room appears once the owner has answered. name is the
@@ -247,10 +247,10 @@ func (r Service) Accept(ctx context.Context, i room.Invitation, name, ownName st
 	defer cancel()
 	err := r.s.Rooms().Accept(ctx, i, userinput.Trim(name), cmp.Or(ownName, r.peers.NameForRoom(ctx)))
 	if errors.Is(err, room.ErrNameTaken) {
-		return apperr.Hintf(app.AsUsage(err), "choose another name: %s", r.s.Command("room accept "+i.Title+" --name NAME"))
+		return apperr.SetHint(app.AsUsage(err), "choose another name: %s", r.s.Command("room accept "+i.Title+" --name NAME"))
 	}
 	if errors.Is(err, room.ErrChangesOwner) {
-		return apperr.Hintf(err, "a person can confirm that in a terminal: %s", r.s.Command("room accept "+i.Title))
+		return apperr.SetHint(err, "a person can confirm that in a terminal: %s", r.s.Command("room accept "+i.Title))
 	}
 	return r.explain(err, room.Room{})
 }

@@ -118,9 +118,9 @@ func (r Service) AwaitLink(ctx context.Context, in room.Room, id string, w LinkW
 	again := r.s.Command("room invite " + in.Name + " --people N")
 	switch link.State {
 	case core.PairingExpired:
-		return apperr.Hintf(fault.New(fault.Expired, "the link expired with %s unused", view.Count(link.Places, "place")), "make a new one: %s", again)
+		return apperr.SetHint(fault.New(fault.Expired, "the link expired with %s unused", view.Count(link.Places, "place")), "make a new one: %s", again)
 	case core.PairingCancelled:
-		return apperr.Hintf(fault.New(fault.NotPermitted, "the link was cancelled, and no longer works"), "to make a new one: %s", again)
+		return apperr.SetHint(fault.New(fault.NotPermitted, "the link was cancelled, and no longer works"), "to make a new one: %s", again)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (r Service) CheckJoinName(ctx context.Context, link pairing.Link, name stri
 			return nil
 		}
 	}
-	return apperr.Hintf(app.AsUsage(err), "choose another name for the room with --petname")
+	return apperr.SetHint(app.AsUsage(err), "choose another name for the room with --petname")
 }
 
 // AwaitJoin receives until the room of a join has arrived, and then sends this identity's

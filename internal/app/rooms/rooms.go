@@ -44,19 +44,19 @@ func (r Service) Find(ctx context.Context, typed string) (room.Room, error) {
 	}
 	missing := fault.New(fault.UnknownPeer, "you have no room %.80q", typed)
 	if i, err := r.FindInvitation(ctx, typed); err == nil && !i.Accepted {
-		return found, apperr.Hintf(missing, "you are invited to it: %s", r.s.Command("room accept "+i.Title))
+		return found, apperr.SetHint(missing, "you are invited to it: %s", r.s.Command("room accept "+i.Title))
 	}
 	if join, ok := r.peers.JoinOfRoom(ctx, userinput.Trim(typed)); ok {
 		if progress := r.peers.ProgressOf(ctx, join); progress.Queued {
-			return found, apperr.Hintf(fault.New(fault.UnknownPeer, "you have not entered %.80q yet: %s", typed, progress.State), "%s", progress.Next)
+			return found, apperr.SetHint(fault.New(fault.UnknownPeer, "you have not entered %.80q yet: %s", typed, progress.State), "%s", progress.Next)
 		}
 	}
 	if join, ok := r.pendingJoin(ctx, userinput.Trim(typed)); ok {
-		return found, apperr.Hintf(fault.New(fault.UnknownPeer, "you have not entered %.80q yet: your request to join a room waits for its owner, %s",
+		return found, apperr.SetHint(fault.New(fault.UnknownPeer, "you have not entered %.80q yet: your request to join a room waits for its owner, %s",
 			typed, termtext.Line(cmp.Or(r.petname(ctx, join.Owner), view.ShortID(join.Owner)))),
 			"the owner must run ace pull or ace listen; then try again, or see %s", r.s.Command("room list"))
 	}
-	return found, apperr.Hintf(missing, "list your rooms: %s; %s", r.s.Command("room list"), AfterLostData)
+	return found, apperr.SetHint(missing, "list your rooms: %s; %s", r.s.Command("room list"), AfterLostData)
 }
 
 // pendingJoin returns a join whose room may get a typed name or ID. A link does not reveal
@@ -91,10 +91,10 @@ func (r Service) FindMember(ctx context.Context, in room.Room, typed string) (st
 		peer, err = r.peers.Resolve(ctx, typed)
 	}
 	if err == nil && isMember && peer != m.ACEID {
-		return "", apperr.Hintf(apperr.Usagef("%s is the name of a member, and your name for another peer", typed),
+		return "", apperr.SetHint(apperr.Usagef("%s is the name of a member, and your name for another peer", typed),
 			"give %s/%s for the member, or %s for the other peer", in.Name, m.Name, peer)
 	}
-	return peer, apperr.WithHint(err, "list the members: %s", r.s.Command("room show "+in.Name))
+	return peer, apperr.DefaultHint(err, "list the members: %s", r.s.Command("room show "+in.Name))
 }
 
 // NameOf returns team/bob for a member, and otherwise the peer's petname or ACE ID.
@@ -215,26 +215,26 @@ func (r Service) linksOf(ctx context.Context, in room.Room) ([]core.Pairing, err
 func (r Service) explain(err error, in room.Room) error {
 	switch {
 	case errors.Is(err, room.ErrNameTaken):
-		return apperr.Hintf(app.AsUsage(err), "choose another name; a room keeps its name even after you leave, until you run %s or %s",
+		return apperr.SetHint(app.AsUsage(err), "choose another name; a room keeps its name even after you leave, until you run %s or %s",
 			r.s.Command("room rename ROOM NAME"), r.s.Command("room delete ROOM"))
 	case errors.Is(err, room.ErrNotOwner):
-		return apperr.Hintf(err, "ask the owner to do it, or to hand the room over with ace room transfer; if the owner is gone or has lost its data, %s",
+		return apperr.SetHint(err, "ask the owner to do it, or to hand the room over with ace room transfer; if the owner is gone or has lost its data, %s",
 			peers.Of(r.s).HowToCarryOn(context.Background(), in))
 	case errors.Is(err, room.ErrUnconfirmed):
-		return apperr.Hintf(err, "the room may have another owner by now; wait until a member has run ace pull, and then try again")
+		return apperr.SetHint(err, "the room may have another owner by now; wait until a member has run ace pull, and then try again")
 	case errors.Is(err, room.ErrStillMember):
-		return apperr.Hintf(err, "first leave it: %s", r.s.Command("room leave "+in.Name))
+		return apperr.SetHint(err, "first leave it: %s", r.s.Command("room leave "+in.Name))
 	case errors.Is(err, room.ErrPostsPending):
 		ids, _ := r.s.Rooms().PendingPosts(context.Background(), in.ID) // it only improves an error
-		return apperr.Hintf(err, "try again when the members have fetched them; or give them up, so that they may never arrive: %s",
+		return apperr.SetHint(err, "try again when the members have fetched them; or give them up, so that they may never arrive: %s",
 			r.s.Command("outbox abandon "+strings.Join(ids, " ")))
 	case errors.Is(err, room.ErrNotMember):
-		return apperr.Hintf(err, "%s", r.peers.HowToRejoin(context.Background(), in))
+		return apperr.SetHint(err, "%s", r.peers.HowToRejoin(context.Background(), in))
 	case errors.Is(err, room.ErrOwnerStays):
-		return apperr.Hintf(err, "first hand it over: %s; or, if nobody else uses it, remove the others: %s",
+		return apperr.SetHint(err, "first hand it over: %s; or, if nobody else uses it, remove the others: %s",
 			r.s.Command("room transfer "+in.Name+" MEMBER"), r.s.Command("room remove "+in.Name+" MEMBER"))
 	case errors.Is(err, room.ErrPeerLacksRooms):
-		return apperr.Hintf(err, "ask them to update ace and to run ace publish, and then invite them again")
+		return apperr.SetHint(err, "ask them to update ace and to run ace publish, and then invite them again")
 	case errors.Is(err, fault.InvalidArgument):
 		return app.AsUsage(err)
 	}

@@ -22,7 +22,7 @@ const minIDPrefix = view.MessageIDShown
 func postPrefix(typed string) (string, error) {
 	id := userinput.MessageID(typed)
 	if len(id) < minIDPrefix || strings.Trim(id, "0123456789abcdef-") != "" {
-		return "", apperr.Hintf(fault.New(fault.InvalidArgument, "%.80q is not the ID of a post, or its first %d characters", typed, minIDPrefix), "ace room read ROOM shows the IDs")
+		return "", apperr.SetHint(fault.New(fault.InvalidArgument, "%.80q is not the ID of a post, or its first %d characters", typed, minIDPrefix), "ace room read ROOM shows the IDs")
 	}
 	return id, nil
 }
@@ -84,7 +84,7 @@ func (r Service) MayShare() error {
 
 // RefuseShare returns the error for an agent or a handler that wants to share posts.
 func RefuseShare() error {
-	return apperr.Hintf(fault.New(fault.NotPermitted, "an agent or a handler cannot share a room's posts"), "ask the owner, who can do this in a terminal of their own")
+	return apperr.SetHint(fault.New(fault.NotPermitted, "an agent or a handler cannot share a room's posts"), "ask the owner, who can do this in a terminal of their own")
 }
 
 // Share sends a member the last text posts of a room. Only a person can do that.
@@ -158,21 +158,21 @@ func (r Service) warnOfUnrelayed(ctx context.Context, in room.Room, what string)
 func (r Service) explainWithdrawOrShare(err error, in room.Room, member string) error {
 	switch member = termtext.Line(member); {
 	case errors.Is(err, room.ErrNoPost):
-		return apperr.Hintf(err, "only a post in a room can be withdrawn, and ace room read ROOM shows the IDs; to stop another message, run ace outbox abandon ID")
+		return apperr.SetHint(err, "only a post in a room can be withdrawn, and ace room read ROOM shows the IDs; to stop another message, run ace outbox abandon ID")
 	case errors.Is(err, room.ErrAmbiguous):
-		return apperr.Hintf(err, "type more characters; ace room read ROOM --json shows the whole IDs")
+		return apperr.SetHint(err, "type more characters; ace room read ROOM --json shows the whole IDs")
 	case errors.Is(err, room.ErrNotAuthor):
-		return apperr.Hintf(err, "ask one of them; to delete it only on this machine, run ace trash ID")
+		return apperr.SetHint(err, "ask one of them; to delete it only on this machine, run ace trash ID")
 	case errors.Is(err, room.ErrNotAgents):
-		return apperr.Hintf(err, "ask the owner, who can do this in a terminal of their own")
+		return apperr.SetHint(err, "ask the owner, who can do this in a terminal of their own")
 	case errors.Is(err, room.ErrNoRecipient):
-		return apperr.Hintf(err, "list the members: %s", r.s.Command("room show "+in.Name))
+		return apperr.SetHint(err, "list the members: %s", r.s.Command("room show "+in.Name))
 	case errors.Is(err, room.ErrCannotReceive):
-		return apperr.Hintf(err, "ask %s to update ace and to run ace publish, and then share again", member)
+		return apperr.SetHint(err, "ask %s to update ace and to run ace publish, and then share again", member)
 	case errors.Is(err, room.ErrUnreachable):
-		return apperr.Hintf(err, "see the reason: %s", r.s.Command("why "+member))
+		return apperr.SetHint(err, "see the reason: %s", r.s.Command("why "+member))
 	case errors.Is(err, room.ErrNothingToShare):
-		return apperr.Hintf(err, "files are not shared; a member who has been in the room for longer may have earlier posts")
+		return apperr.SetHint(err, "files are not shared; a member who has been in the room for longer may have earlier posts")
 	}
 	return r.explain(err, in)
 }
@@ -191,9 +191,9 @@ func (r Service) ExplainMissing(ctx context.Context, err error, typed string) er
 	in, _, _ := r.s.Rooms().Find(ctx, t.RoomID) // the IDs serve too
 	read := r.s.Command("room read " + in.Name)
 	if t.WithdrawnBy != "" {
-		return apperr.Hintf(fault.New(fault.InvalidArgument, "post %s was withdrawn by %s", id, r.nameOrYou(ctx, in, t.WithdrawnBy)), "its content is deleted; see the other posts: %s", read)
+		return apperr.SetHint(fault.New(fault.InvalidArgument, "post %s was withdrawn by %s", id, r.nameOrYou(ctx, in, t.WithdrawnBy)), "its content is deleted; see the other posts: %s", read)
 	}
-	return apperr.Hintf(fault.New(fault.InvalidArgument, "post %s is not in your mail, because %s only shared it with you", id, r.nameOrYou(ctx, in, t.SharedBy)),
+	return apperr.SetHint(fault.New(fault.InvalidArgument, "post %s is not in your mail, because %s only shared it with you", id, r.nameOrYou(ctx, in, t.SharedBy)),
 		"read it with %s, delete it with %s, or answer it with a new post: %s", read, r.s.Command("trash delete "+id), r.s.Command("send "+in.Name+" TEXT"))
 }
 

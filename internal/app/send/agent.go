@@ -29,7 +29,7 @@ func (s *Sender) address(r *Request) error {
 	case r.Answers.MessageID != "": // the peer routes a reply by the thread that it answers
 	case r.ThreadID != "" && !r.opened:
 		if thread.Agent != agent && !s.isOwn(id) {
-			return apperr.Hintf(apperr.Usagef("+%s opens a thread of its own, so it cannot be combined with another thread", agent), "omit the thread, or omit +%s", agent)
+			return apperr.SetHint(apperr.Usagef("+%s opens a thread of its own, so it cannot be combined with another thread", agent), "omit the thread, or omit +%s", agent)
 		}
 	case r.Question:
 		r.ThreadID, r.opened = threadid.NewQuestion(agent), true
@@ -47,7 +47,7 @@ func (s *Sender) isOwn(to string) bool { return to == s.Endpoint().ACEID() }
 func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabulary) (core.Outgoing, error) {
 	switch message, ok := known.MessageType(r.Type); {
 	case r.File != nil:
-		return core.Outgoing{}, apperr.Hintf(apperr.Usagef("a file cannot go to one of your own agents"), "write its path in a message instead")
+		return core.Outgoing{}, apperr.SetHint(apperr.Usagef("a file cannot go to one of your own agents"), "write its path in a message instead")
 	case !ok || isCoreType(r.Type) || app.NeedsThread(r.Type):
 		return core.Outgoing{}, apperr.Usagef("a message of type %s needs another identity as its recipient", config.ShortType(r.Type))
 	case len(r.Body.Canonical()) > wire.MaxPlaintextBytes:
@@ -73,10 +73,10 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 		return err
 	})
 	if errors.Is(err, fault.UnknownPeer) {
-		err = apperr.Hintf(err, "address an agent as +NAME; ace agent list shows the names")
+		err = apperr.SetHint(err, "address an agent as +NAME; ace agent list shows the names")
 	}
 	if confined, ok := errors.AsType[agents.ConfinedError](err); ok {
-		err = apperr.Hintf(err, "nothing was delivered; %s", s.howToReach(ctx, confined.Agent))
+		err = apperr.SetHint(err, "nothing was delivered; %s", s.howToReach(ctx, confined.Agent))
 	}
 	if err != nil {
 		return core.Outgoing{}, err

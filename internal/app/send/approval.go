@@ -49,10 +49,10 @@ func CheckEditable(out core.Outgoing) error {
 		return decisionError(apperr.Usagef("message %s is not waiting for approval", out.MessageID), out)
 	}
 	if slices.ContainsFunc(out.Copies, func(c core.Outgoing) bool { return c.Attempts > 0 || c.State == core.StateQueued }) {
-		return apperr.Hintf(apperr.Usagef("%v", delivery.ErrPostSent), "approve it unchanged for the remaining members, or run ace outbox deny %s", out.MessageID)
+		return apperr.SetHint(apperr.Usagef("%v", delivery.ErrPostSent), "approve it unchanged for the remaining members, or run ace outbox deny %s", out.MessageID)
 	}
 	if _, ok := HeldText(out.Type, out.Body); !ok {
-		return apperr.Hintf(apperr.Usagef("message %s has no text to edit", out.MessageID), "approve it unchanged, or say what to change: ace outbox deny %s --reason TEXT", out.MessageID)
+		return apperr.SetHint(apperr.Usagef("message %s has no text to edit", out.MessageID), "approve it unchanged, or say what to change: ace outbox deny %s --reason TEXT", out.MessageID)
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func (s *Sender) approve(ctx context.Context, out core.Outgoing, edited wire.Val
 		if slices.ContainsFunc(approved.Copies, func(c core.Outgoing) bool { return c.State == core.StateQueued }) {
 			state = "the copies that the rule denies still wait, and the others are queued"
 		}
-		return out, apperr.Hintf(err, "%s; change rule %d with ace config edit and approve again, or run ace outbox deny %s", state, denied.Rule, out.MessageID)
+		return out, apperr.SetHint(err, "%s; change rule %d with ace config edit and approve again, or run ace outbox deny %s", state, denied.Rule, out.MessageID)
 	}
 	if err != nil {
 		return out, decisionError(err, out)
@@ -153,7 +153,7 @@ func (s *Sender) Outcome(ctx context.Context, out core.Outgoing) error {
 	if err != nil {
 		s.SetOutcome(out.MessageID)
 		if review, failed := s.Review(ctx, out); failed == nil && review.Note != "" {
-			return apperr.Hintf(err, "the owner's reason: %s", termtext.Line(review.Note))
+			return apperr.SetHint(err, "the owner's reason: %s", termtext.Line(review.Note))
 		}
 	}
 	return err
@@ -164,11 +164,11 @@ func (s *Sender) Outcome(ctx context.Context, out core.Outgoing) error {
 func decisionError(err error, out core.Outgoing) error {
 	switch {
 	case errors.Is(err, commerce.BadReference), errors.Is(err, task.StaleVersion):
-		return apperr.Hintf(err, "the thread has changed since you wrote this; run ace outbox deny %s, then send it again", out.MessageID)
+		return apperr.SetHint(err, "the thread has changed since you wrote this; run ace outbox deny %s, then send it again", out.MessageID)
 	case out.State == core.StatePendingApproval:
 		return err
 	}
-	return apperr.Hintf(err, "it is %s: ace outbox show %s", out.State, out.MessageID)
+	return apperr.SetHint(err, "it is %s: ace outbox show %s", out.State, out.MessageID)
 }
 
 // mayDecide returns an error unless the caller may approve or deny a message. A handler may do

@@ -24,7 +24,7 @@ func TestFailedAttemptOfAnotherProcessIsExplained(t *testing.T) {
 			listener, bob := apptest.NewUser(t, relay, "alice"), apptest.NewUser(t, relay, "bob")
 			listener.Connect(bob)
 			var notices strings.Builder
-			command, err := app.New(listener.App().Options, app.UI{Notify: func(n app.Notice) { notices.WriteString(n.Text) }})
+			command, err := app.New(listener.App().Options, app.UI{Notify: func(n app.Remark) { notices.WriteString(n.Text) }})
 			apptest.Must(t, err)
 			session, err := command.Open(t.Context(), "alice", app.Online)
 			apptest.Must(t, err)

@@ -66,9 +66,9 @@ func SetMember(object wire.Value, schema *profile.Schema, full, name, text strin
 func unknownMember(schema *profile.Schema, full, name string) error {
 	err := apperr.Usagef("%s: unknown member %q", full, name)
 	if near := config.Nearest(name, schema.Properties()); near != "" {
-		return apperr.Hintf(err, "did you mean %s?", near)
+		return apperr.SetHint(err, "did you mean %s?", near)
 	}
-	return apperr.Hintf(err, "valid members: %s", strings.Join(schema.Properties(), ", "))
+	return apperr.SetHint(err, "valid members: %s", strings.Join(schema.Properties(), ", "))
 }
 
 // valueOf converts text to the type that schema requires. Objects and arrays are

@@ -34,16 +34,16 @@ func (r *Request) checkType(id *app.Identity, known config.Vocabulary) error {
 	}
 	unknown := fault.New(fault.UnsupportedSchema, "message type %.80q is not in any profile that %s has enabled", r.Type, id.Name)
 	if msg, ok := known.MessageType(r.Type); ok {
-		return apperr.Hintf(unknown, "enable its profile: ace profile install %s", config.ShortType(msg.Profile))
+		return apperr.SetHint(unknown, "enable its profile: ace profile install %s", config.ShortType(msg.Profile))
 	}
 	if near := config.Nearest(r.Type, config.Vocabulary(enabled).TypeNames()); near != "" {
-		return apperr.Hintf(unknown, "did you mean %s? ace profile install enables further profiles", near)
+		return apperr.SetHint(unknown, "did you mean %s? ace profile install enables further profiles", near)
 	}
 	if near := config.Nearest(r.Type, known.TypeNames()); near != "" {
 		msg, _ := known.MessageType(near)
-		return apperr.Hintf(unknown, "did you mean %s? ace profile install %s enables its profile", near, config.ShortType(msg.Profile))
+		return apperr.SetHint(unknown, "did you mean %s? ace profile install %s enables its profile", near, config.ShortType(msg.Profile))
 	}
-	return apperr.Hintf(unknown, "see the available types with ace profile list, or add a profile with ace profile install FILE")
+	return apperr.SetHint(unknown, "see the available types with ace profile list, or add a profile with ace profile install FILE")
 }
 
 func isCoreType(messageType string) bool {
@@ -62,9 +62,9 @@ func threadError(err error, r Request) error {
 	case !ok:
 		return err
 	case refused.State == commerce.Idle:
-		return apperr.Hintf(err, "you have no thread %q with this peer; see ace thread list", r.ThreadID)
+		return apperr.SetHint(err, "you have no thread %q with this peer; see ace thread list", r.ThreadID)
 	}
-	return apperr.Hintf(err, "see whose turn it is: ace thread show %s --with %s", view.ShellQuote(r.ThreadID), r.To)
+	return apperr.SetHint(err, "see whose turn it is: ace thread show %s --with %s", view.ShellQuote(r.ThreadID), r.To)
 }
 
 // chooseThread sets the thread of a reply or a question.
@@ -92,7 +92,7 @@ func (r *Request) chooseFollowUp() error {
 	}
 	followUp, ok := threadid.NewFollowUp(r.ThreadID)
 	if !ok {
-		return apperr.Hintf(apperr.Usagef("a question can follow only another question, and %.80q is not the thread of one", r.ThreadID), "omit the thread")
+		return apperr.SetHint(apperr.Usagef("a question can follow only another question, and %.80q is not the thread of one", r.ThreadID), "omit the thread")
 	}
 	r.ThreadID, r.opened = followUp, true
 	return nil
@@ -110,7 +110,7 @@ func (r *Request) checkThread() error {
 	case r.ThreadID != "" || !app.NeedsThread(r.Type):
 		return nil
 	case !opensThread(r.Type):
-		return apperr.Hintf(apperr.Usagef("a message of type %s needs --thread", config.ShortType(r.Type)), "find the thread with ace thread list")
+		return apperr.SetHint(apperr.Usagef("a message of type %s needs --thread", config.ShortType(r.Type)), "find the thread with ace thread list")
 	}
 	r.ThreadID, r.opened = suite.NewMessageID(), true
 	return nil
@@ -136,7 +136,7 @@ func (r *Request) repeats(earlier core.Outgoing, body wire.Value) wire.Value {
 // fileError adds the next step to the error for a peer that does not take files.
 func fileError(err error) error {
 	if errors.Is(err, delivery.ErrPeerLacksFiles) {
-		return apperr.Hintf(err, "nothing was queued; the peer must update ace if necessary, and run: ace profile install file && ace publish")
+		return apperr.SetHint(err, "nothing was queued; the peer must update ace if necessary, and run: ace profile install file && ace publish")
 	}
 	return err
 }

@@ -182,7 +182,7 @@ func (s *Sender) connectFirst(ctx context.Context, r Request) error {
 	s.app.Say("contact requested; waiting for the peer to accept")
 	_, err = s.peers.AwaitPermit(ctx, r.To, view.StatePending, view.StateAdmitted)
 	if errors.Is(err, apperr.ErrDeadline) {
-		return apperr.Hintf(err, "nothing was queued, because the peer has not accepted your contact request yet; run the same command again later")
+		return apperr.SetHint(err, "nothing was queued, because the peer has not accepted your contact request yet; run the same command again later")
 	}
 	return err
 }

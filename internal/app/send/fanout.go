@@ -85,9 +85,9 @@ func (s *Sender) expandLists(ctx context.Context, typed []string) (recipients []
 		case s.namesRoom(ctx, name):
 			recipients = append(recipients, name) // resolving it reports the conflict
 		case s.peers.IsPetname(ctx, name):
-			return nil, apperr.Hintf(apperr.Usagef("%q is the name of both a list and a contact", name), "rename the list with ace config edit, or the contact with ace contact name")
+			return nil, apperr.SetHint(apperr.Usagef("%q is the name of both a list and a contact", name), "rename the list with ace config edit, or the contact with ace contact name")
 		case len(members) == 0:
-			return nil, apperr.Hintf(apperr.Usagef("the list %q is empty", name), "add its members with ace config edit")
+			return nil, apperr.SetHint(apperr.Usagef("the list %q is empty", name), "add its members with ace config edit")
 		default:
 			recipients = append(recipients, s.withoutSelf(ctx, members)...)
 		}

@@ -197,9 +197,9 @@ func (item *groupItem) failure(ctx context.Context) error {
 	switch {
 	case item.Outgoing.MessageID != "":
 	case errors.Is(item.Err, context.Canceled):
-		return apperr.Hintf(context.Cause(ctx), "this message was not queued")
+		return apperr.SetHint(context.Cause(ctx), "this message was not queued")
 	case errors.Is(item.Err, context.DeadlineExceeded) && fault.CodeOf(item.Err) == "":
-		return apperr.Hintf(apperr.ErrDeadline, "this message was not queued; send it again with a longer --timeout")
+		return apperr.SetHint(apperr.ErrDeadline, "this message was not queued; send it again with a longer --timeout")
 	}
 	return item.Err
 }

@@ -35,7 +35,7 @@ func (s *Sender) Entry(ctx context.Context, typed string) (core.Outgoing, error)
 	}
 	entry, err := s.Endpoint().OutboxEntry(ctx, id)
 	if fault.CodeOf(err) == fault.InvalidArgument {
-		return entry, apperr.Hintf(err, "give at least %d characters of an ID from ace outbox list", view.MessageIDShown)
+		return entry, apperr.SetHint(err, "give at least %d characters of an ID from ace outbox list", view.MessageIDShown)
 	}
 	return entry, err
 }
@@ -54,7 +54,7 @@ func (s *Sender) completeOutgoingID(ctx context.Context, prefix string) (string,
 	case err != nil || len(entries) == 0:
 		return prefix, err
 	case len(entries) > 1:
-		return "", apperr.Hintf(fault.New(fault.InvalidArgument, "several message IDs start with %q", prefix), "use a full ID from ace outbox list --json")
+		return "", apperr.SetHint(fault.New(fault.InvalidArgument, "several message IDs start with %q", prefix), "use a full ID from ace outbox list --json")
 	}
 	return entries[0].MessageID, nil
 }
@@ -64,7 +64,7 @@ func (s *Sender) completeOutgoingID(ctx context.Context, prefix string) (string,
 // returned unchanged.
 func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
 	if out.State == core.StatePendingApproval {
-		return out, apperr.Hintf(fault.New(fault.NotPermitted, "message %s is held", out.MessageID), "it %s", view.NeedsApproval(s.IsAutomatic(), out.MessageID))
+		return out, apperr.SetHint(fault.New(fault.NotPermitted, "message %s is held", out.MessageID), "it %s", view.NeedsApproval(s.IsAutomatic(), out.MessageID))
 	}
 	if room.IsWhole(out) {
 		return s.retryPost(ctx, out)
@@ -73,13 +73,13 @@ func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, e
 		revived, err := s.Endpoint().Revive(ctx, out.MessageID)
 		switch {
 		case errors.As(err, new(*policy.NeedsApproval)):
-			return out, apperr.Hintf(err, "the message stays expired; the owner can run ace outbox retry %s", out.MessageID)
+			return out, apperr.SetHint(err, "the message stays expired; the owner can run ace outbox retry %s", out.MessageID)
 		case app.RefusedByPolicy(err), errors.As(err, new(*policy.UnknownPeer)):
 			return out, s.ExplainPolicy(ctx, err)
 		case errors.Is(err, room.ErrMembershipEnded):
-			return out, apperr.Hintf(err, "see your rooms with ace room list; a contact can still get the content as a direct message")
+			return out, apperr.SetHint(err, "see your rooms with ace room list; a contact can still get the content as a direct message")
 		case errors.Is(err, fault.InvalidArgument):
-			return out, apperr.Hintf(err, "send it again as a new message")
+			return out, apperr.SetHint(err, "send it again as a new message")
 		case err != nil:
 			return out, s.peers.ExplainRefusal(ctx, err)
 		}
@@ -103,9 +103,9 @@ func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, e
 	case err == nil, apperr.RemoteIs(err, fault.StaleTimestamp), errors.Is(err, delivery.ErrClockBehind): // keep the hint about the clock
 		return out, err
 	case d.Reason != "":
-		return out, apperr.Hintf(err, "the message stays queued; %s", s.peers.Advice(ctx, d))
+		return out, apperr.SetHint(err, "the message stays queued; %s", s.peers.Advice(ctx, d))
 	}
-	return out, apperr.Hintf(err, "the message stays queued: ace outbox show %s", out.MessageID)
+	return out, apperr.SetHint(err, "the message stays queued: ace outbox show %s", out.MessageID)
 }
 
 // Unsettled returns the messages without an outcome, oldest first.

@@ -24,12 +24,12 @@ func Outcome(out core.Outgoing) error {
 			if out.Reason == delivery.ReasonApprovalExpired {
 				hint = "the owner can still approve it while ace status lists it, so do not queue it again"
 			}
-			return apperr.Hintf(fault.New(fault.NotPermitted, "the message never left this machine: %s", out.Reason), "%s", hint)
+			return apperr.SetHint(fault.New(fault.NotPermitted, "the message never left this machine: %s", out.Reason), "%s", hint)
 		}
 		e := fault.New(fault.DeliveryRejected, "the peer rejected the message: %q", out.RemoteCode)
 		e.Remote = out.RemoteCode
 		if hint := files.RefusalHint(out.RemoteCode); hint != "" {
-			return apperr.Hintf(e, "%s", hint)
+			return apperr.SetHint(e, "%s", hint)
 		}
 		return e
 	}
@@ -38,7 +38,7 @@ func Outcome(out core.Outgoing) error {
 	case out.State != core.StateAbandoned:
 		return err
 	case out.Type == file.ID:
-		return apperr.Hintf(err, "the transfer was stopped on this machine; if the peer still needs the file, send it again")
+		return apperr.SetHint(err, "the transfer was stopped on this machine; if the peer still needs the file, send it again")
 	}
-	return apperr.Hintf(err, "its retries were stopped on this machine; see how far it got: ace trace %s", out.MessageID)
+	return apperr.SetHint(err, "its retries were stopped on this machine; see how far it got: ace trace %s", out.MessageID)
 }

@@ -47,14 +47,14 @@ func (s *Sender) routeReply(ctx context.Context, r *Request) error {
 		r.ThreadID = ""
 	}
 	if _, ok := threadid.ParsePost(r.ThreadID); ok {
-		return apperr.Hintf(apperr.Usagef("that thread belongs to a post in a room"), "omit the thread, and reply to the post by its message ID")
+		return apperr.SetHint(apperr.Usagef("that thread belongs to a post in a room"), "omit the thread, and reply to the post by its message ID")
 	}
 	roomID, toRoom := room.ParseAddress(r.To)
 	switch {
 	case toRoom && r.Private:
-		return apperr.Hintf(apperr.Usagef("a private message needs one recipient, not a room"), "reply to another member's post, or write to ROOM/MEMBER")
+		return apperr.SetHint(apperr.Usagef("a private message needs one recipient, not a room"), "reply to another member's post, or write to ROOM/MEMBER")
 	case toRoom && r.Answers.MessageID != "" && answered.Room != roomID:
-		return apperr.Hintf(apperr.Usagef("message %s is not a post in that room", r.Answers.MessageID), "address the reply to its sender")
+		return apperr.SetHint(apperr.Usagef("message %s is not a post in that room", r.Answers.MessageID), "address the reply to its sender")
 	case toRoom || !isPost:
 		return nil
 	}
@@ -77,7 +77,7 @@ func (s *Sender) routeReply(ctx context.Context, r *Request) error {
 	// The message only has the thread of a post, or it has been deleted since the caller read it.
 	_, err = s.Mailbox().Find(ctx, r.Answers.MessageID, mailbox.Filter{Peer: r.To})
 	if errors.Is(err, fault.InvalidArgument) {
-		return apperr.Hintf(fault.New(fault.InvalidArgument, "the post that you answer has just been withdrawn or deleted"),
+		return apperr.SetHint(fault.New(fault.InvalidArgument, "the post that you answer has just been withdrawn or deleted"),
 			"nothing was queued; if your text still matters, write it as a new post")
 	}
 	return err
@@ -88,9 +88,9 @@ func (g *group) enqueuePost(ctx context.Context, roomID string, r Request) (core
 	s := g.sender
 	switch {
 	case r.Type != config.ProfileText && r.Type != file.ID:
-		return core.Outgoing{}, apperr.Hintf(apperr.Usagef("a post is a text or a file, not a message of type %s", config.ShortType(r.Type)), "address one member as ROOM/MEMBER, or reply privately")
+		return core.Outgoing{}, apperr.SetHint(apperr.Usagef("a post is a text or a file, not a message of type %s", config.ShortType(r.Type)), "address one member as ROOM/MEMBER, or reply privately")
 	case r.ThreadID != "" && !r.opened:
-		return core.Outgoing{}, apperr.Hintf(apperr.Usagef("a room has no threads"), "omit the thread; to answer a post, reply to it by its message ID")
+		return core.Outgoing{}, apperr.SetHint(apperr.Usagef("a room has no threads"), "omit the thread; to answer a post, reply to it by its message ID")
 	}
 	ctx, cancel := g.limit(ctx)
 	defer cancel()
@@ -164,19 +164,19 @@ func (s *Sender) explainDraft(ctx context.Context, err error, where room.Room, d
 	invitations, _ := s.Rooms().Invitations(ctx) // they only choose the hint
 	switch {
 	case errors.Is(err, room.ErrAlone) && len(draft.Refused) > 0:
-		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked or revoked every other member of %s", where.Name), "nothing was queued; see ace room show %s", where.Name)
+		return apperr.SetHint(fault.New(fault.NotPermitted, "you have blocked or revoked every other member of %s", where.Name), "nothing was queued; see ace room show %s", where.Name)
 	case errors.Is(err, room.ErrAlone) && !where.Has(where.Owner):
-		return apperr.Hintf(err, "nothing was queued; the owner has left too, so make a new room: ace room create NAME")
+		return apperr.SetHint(err, "nothing was queued; the owner has left too, so make a new room: ace room create NAME")
 	case errors.Is(err, room.ErrAlone) && slices.ContainsFunc(invitations, func(i room.Invitation) bool { return i.Outgoing && i.Room == where.ID }):
-		return apperr.Hintf(err, "nothing was queued, because later members do not get earlier posts; to see who has accepted your invitation: ace room show %s", where.Name)
+		return apperr.SetHint(err, "nothing was queued, because later members do not get earlier posts; to see who has accepted your invitation: ace room show %s", where.Name)
 	case errors.Is(err, room.ErrAlone):
-		return apperr.Hintf(err, "nothing was queued, because later members do not get earlier posts; to get a link for others: ace room invite %s", where.Name)
+		return apperr.SetHint(err, "nothing was queued, because later members do not get earlier posts; to get a link for others: ace room invite %s", where.Name)
 	case errors.Is(err, room.ErrOwnerRefused):
-		return apperr.Hintf(err, "nothing was queued; unblock the owner, or join with a new link from the owner, or leave: ace room leave %s", where.Name)
+		return apperr.SetHint(err, "nothing was queued; unblock the owner, or join with a new link from the owner, or leave: ace room leave %s", where.Name)
 	case errors.Is(err, room.ErrWithdrawn):
-		return apperr.Hintf(err, "nothing was queued; to post again, give another --request-id or idempotencyKey")
+		return apperr.SetHint(err, "nothing was queued; to post again, give another --request-id or idempotencyKey")
 	case errors.Is(err, room.ErrNotMember):
-		return apperr.Hintf(err, "nothing was queued; %s", s.peers.HowToRejoin(ctx, where))
+		return apperr.SetHint(err, "nothing was queued; %s", s.peers.HowToRejoin(ctx, where))
 	}
 	return err
 }
@@ -331,9 +331,9 @@ func (w *outboxWaiter) waitForPost(ctx context.Context, post core.Outgoing, want
 	}
 	missing := describeMembers(post, func(c core.Outgoing) bool { return isAwaited(c) || hasFailed(c) })
 	if post.State == core.StatePendingApproval {
-		return post, apperr.Hintf(err, "still missing: %s; the post %s", missing, view.NeedsApproval(s.IsAutomatic(), post.MessageID))
+		return post, apperr.SetHint(err, "still missing: %s; the post %s", missing, view.NeedsApproval(s.IsAutomatic(), post.MessageID))
 	}
-	return post, apperr.Hintf(err, "still missing: %s; ace pull or ace listen retries the post: ace outbox show %s", missing, post.MessageID)
+	return post, apperr.SetHint(err, "still missing: %s; ace pull or ace listen retries the post: ace outbox show %s", missing, post.MessageID)
 }
 
 // hasFailed reports whether a member will not get a post. A member whom the user has excluded
@@ -355,7 +355,7 @@ func postOutcome(post core.Outgoing) error {
 	if c := post.Copies[i]; c.State != room.StateSkipped {
 		err = Outcome(c)
 	}
-	return apperr.WithHint(fmt.Errorf("the post has not reached %s: %w", describeMembers(post, hasFailed), err), "see ace outbox show %s", post.MessageID)
+	return apperr.DefaultHint(fmt.Errorf("the post has not reached %s: %w", describeMembers(post, hasFailed), err), "see ace outbox show %s", post.MessageID)
 }
 
 // describeMembers names the members whose copies match, each with its state.

@@ -47,13 +47,13 @@ func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted st
 	})
 	switch {
 	case err != nil && out.State == core.StatePendingApproval:
-		return out, apperr.Hintf(err, "the message %s", view.NeedsApproval(s.IsAutomatic(), out.MessageID))
+		return out, apperr.SetHint(err, "the message %s", view.NeedsApproval(s.IsAutomatic(), out.MessageID))
 	case err != nil && out.Type == file.ID:
-		return out, apperr.Hintf(err, "%s", s.files.UnfinishedHint(ctx, out.MessageID))
+		return out, apperr.SetHint(err, "%s", s.files.UnfinishedHint(ctx, out.MessageID))
 	case err != nil && out.State == core.StateRelayed:
-		return out, apperr.Hintf(err, "a relay has the message, but the peer has not confirmed it yet; to keep waiting: ace wait receipt %s", out.MessageID)
+		return out, apperr.SetHint(err, "a relay has the message, but the peer has not confirmed it yet; to keep waiting: ace wait receipt %s", out.MessageID)
 	case err != nil:
-		return out, apperr.Hintf(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
+		return out, apperr.SetHint(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
 	}
 	return out, s.Outcome(ctx, out)
 }

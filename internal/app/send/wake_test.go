@@ -46,7 +46,7 @@ func TestWhomAPostWakes(t *testing.T) {
 			woken = append(woken, "handler")
 		}
 		for _, c := range cursors {
-			_, err := c.Show(ctx, func(n *news.Notice) error {
+			_, err := c.Show(ctx, func(n *news.Update) error {
 				if slices.ContainsFunc(n.News, func(e store.News) bool { return e.Kind == store.NewsReceived }) {
 					woken = append(woken, c.name)
 				}

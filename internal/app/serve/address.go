@@ -46,10 +46,10 @@ func ParseAddress(typed string) (Address, error) {
 		_, err = strconv.ParseUint(port, 10, 16)
 	}
 	if err != nil {
-		return Address{}, apperr.Hintf(apperr.Usagef("%q is not an address", typed), "write it as 127.0.0.1:8765 or unix:/run/ace/mcp.sock")
+		return Address{}, apperr.SetHint(apperr.Usagef("%q is not an address", typed), "write it as 127.0.0.1:8765 or unix:/run/ace/mcp.sock")
 	}
 	if host = cmp.Or(host, "localhost"); !isLoopback(host) {
-		return Address{}, apperr.Hintf(apperr.Usagef("%q is not a loopback address", host), "use 127.0.0.1:%s; for other machines, put a proxy or tunnel in front of it and give its address as --public-url; %s", port, TailscaleHint)
+		return Address{}, apperr.SetHint(apperr.Usagef("%q is not a loopback address", host), "use 127.0.0.1:%s; for other machines, put a proxy or tunnel in front of it and give its address as --public-url; %s", port, TailscaleHint)
 	}
 	if strings.EqualFold(host, "localhost") {
 		host = "127.0.0.1"
@@ -86,7 +86,7 @@ func (a Address) Listen() (net.Listener, Address, error) {
 	l, err := net.Listen(a.network, a.address)
 	if err != nil {
 		usage := &apperr.StatusError{Status: apperr.ExitUsage, Err: fault.Wrapf(fault.InvalidArgument, err, "cannot listen at %s", a)}
-		return nil, a, apperr.Hintf(usage, "choose a free port, or a new file in a folder that you can write to")
+		return nil, a, apperr.SetHint(usage, "choose a free port, or a new file in a folder that you can write to")
 	}
 	if a.network == "unix" {
 		if err := os.Chmod(a.address, 0o666); err != nil {

@@ -26,11 +26,11 @@ func ParsePublicURL(typed string) (PublicURL, error) {
 	u, err := url.Parse(text)
 	switch {
 	case strings.ContainsAny(text, "@?#"): // not quoted, because it may hold a password
-		return PublicURL{}, apperr.Hintf(apperr.Usagef("the URL must have no user name, query or fragment"), hint)
+		return PublicURL{}, apperr.SetHint(apperr.Usagef("the URL must have no user name, query or fragment"), hint)
 	case err != nil || u.Scheme != "https" && u.Scheme != "http" || !isHost(u) || strings.Trim(u.Path, hostCharacters+"~/") != "":
-		return PublicURL{}, apperr.Hintf(apperr.Usagef("%q is not an https URL in ASCII", typed), hint)
+		return PublicURL{}, apperr.SetHint(apperr.Usagef("%q is not an https URL in ASCII", typed), hint)
 	case u.Scheme == "http" && !isLoopback(u.Hostname()):
-		return PublicURL{}, apperr.Hintf(apperr.Usagef("%q has no TLS, so others could read the requests and their secrets", typed), "let the proxy do TLS, and use https://%s; %s", u.Host, TailscaleHint)
+		return PublicURL{}, apperr.SetHint(apperr.Usagef("%q has no TLS, so others could read the requests and their secrets", typed), "let the proxy do TLS, and use https://%s; %s", u.Host, TailscaleHint)
 	}
 	host := strings.ToLower(u.Host)
 	if u.Scheme == "https" && u.Port() == "443" || u.Scheme == "http" && u.Port() == "80" { // browsers omit these
@@ -98,11 +98,11 @@ func (p PublicURL) CheckHost(r *http.Request) error {
 	case isLoopback(name), !p.IsZero() && strings.EqualFold(name, hostname(p.host)):
 		return nil
 	case p.IsZero():
-		return apperr.Hintf(fault.New(fault.NotPermitted, "the Host header does not name this machine"),
+		return apperr.SetHint(fault.New(fault.NotPermitted, "the Host header does not name this machine"),
 			"use localhost or 127.0.0.1 in the URL; behind a proxy or tunnel, the owner must start the server with --public-url https://HOST")
 	}
 	// The caller is not authenticated, so the hint does not reveal the public URL.
-	return apperr.Hintf(fault.New(fault.NotPermitted, "the Host header %.80q names neither this machine nor its public URL", r.Host),
+	return apperr.SetHint(fault.New(fault.NotPermitted, "the Host header %.80q names neither this machine nor its public URL", r.Host),
 		"use the address that the server has as --public-url, and have the proxy pass on that Host")
 }
 

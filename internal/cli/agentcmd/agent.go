@@ -180,7 +180,7 @@ mail for that name, goes to any running agent. No message is deleted.`,
 		}
 		defer s.Close()
 		if err = s.Agents().Forget(ctx, name); errors.Is(err, fault.InvalidArgument) {
-			return apperr.Hintf(apperr.Usagef("%v", err), "name a stopped agent of ace agent list")
+			return apperr.SetHint(apperr.Usagef("%v", err), "name a stopped agent of ace agent list")
 		}
 		if err != nil {
 			return err

@@ -78,6 +78,6 @@ func (a *Invocation) AsGroup(c *cobra.Command) {
 				names = append(names, sub.Name())
 			}
 		}
-		return apperr.Hintf(apperr.Usagef("%s needs a command", cmd.CommandPath()), "one of %s", strings.Join(names, ", "))
+		return apperr.SetHint(apperr.Usagef("%s needs a command", cmd.CommandPath()), "one of %s", strings.Join(names, ", "))
 	}
 }

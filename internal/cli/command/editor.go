@@ -21,7 +21,7 @@ func (a *Invocation) RunEditor(editor, path string) error {
 	cmd := exec.Command("sh", "-c", editor+` "$1"`, "sh", path)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.IO.In, a.IO.Err, a.IO.Err // standard output is for the result
 	if err := cmd.Run(); err != nil {
-		return apperr.Hintf(apperr.Usagef("the editor %q failed: %v", editor, err), "set VISUAL or EDITOR to another editor")
+		return apperr.SetHint(apperr.Usagef("the editor %q failed: %v", editor, err), "set VISUAL or EDITOR to another editor")
 	}
 	return nil
 }

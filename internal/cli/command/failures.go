@@ -58,7 +58,7 @@ func (a *Invocation) WriteWarnings(lines []string) error {
 	buffered := &Invocation{App: a.App, IO: a.IO, Flags: a.Flags, Codes: a.Codes}
 	buffered.IO.Err = &text
 	for _, line := range lines {
-		buffered.printNotice(app.Notice{Level: app.LevelWarning, Text: line})
+		buffered.printNotice(app.Remark{Level: app.LevelWarning, Text: line})
 	}
 	_, err := text.WriteTo(a.IO.Err)
 	return err

@@ -69,7 +69,7 @@ func CauseOf(ctx context.Context, err error) error {
 	}
 	var h *apperr.Hinted
 	if errors.As(err, &h) {
-		return apperr.Hintf(cause, "%s", h.Hint)
+		return apperr.SetHint(cause, "%s", h.Hint)
 	}
 	return cause
 }

@@ -86,7 +86,7 @@ func (a *Invocation) promptUnusual(ctx context.Context, q app.Question) error {
 
 // printNotice writes a notice to standard error. --quiet hides all notices, and
 // --json hides all but warnings.
-func (a *Invocation) printNotice(n app.Notice) {
+func (a *Invocation) printNotice(n app.Remark) {
 	n.Text = a.hideSecrets(n.Text)
 	switch {
 	case a.Flags.Quiet:

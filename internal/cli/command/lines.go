@@ -129,7 +129,7 @@ func (l *Lines) End(err error) error {
 func ParseLine(text []byte) (wire.Value, error) {
 	v, err := userinput.JSON("", text, wire.MaxJSONDepth)
 	if err != nil {
-		return v, apperr.Hintf(apperr.Usagef("invalid JSON: %s", strings.TrimPrefix(err.Error(), ", line 1: ")), "write one JSON value per line, as jq -c does")
+		return v, apperr.SetHint(apperr.Usagef("invalid JSON: %s", strings.TrimPrefix(err.Error(), ", line 1: ")), "write one JSON value per line, as jq -c does")
 	}
 	return v, nil
 }
@@ -144,9 +144,9 @@ func LineMembers(v wire.Value, known []string, texts map[string]*string) error {
 		if !slices.Contains(known, m.Key) {
 			err := apperr.Usagef("unknown member %.40q", m.Key)
 			if near := config.Nearest(m.Key, known); near != "" {
-				return apperr.Hintf(err, "did you mean %s?", near)
+				return apperr.SetHint(err, "did you mean %s?", near)
 			}
-			return apperr.Hintf(err, "valid members: %s", strings.Join(known, ", "))
+			return apperr.SetHint(err, "valid members: %s", strings.Join(known, ", "))
 		}
 		target := texts[m.Key]
 		if target == nil || m.Value.Kind() == wire.Null {

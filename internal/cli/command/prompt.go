@@ -114,5 +114,5 @@ func (a *Invocation) AskPassphraseTwice(ctx context.Context, question string) ([
 
 // Declined returns the error for a prompt that was refused or not answered.
 func Declined(what, hint string) error {
-	return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: errors.New(what)}, "%s", hint)
+	return apperr.SetHint(&apperr.StatusError{Status: apperr.ExitDeclined, Code: apperr.CodeDeclined, Err: errors.New(what)}, "%s", hint)
 }

@@ -32,7 +32,7 @@ func (a *Invocation) readRegistrationCode(cmd *cobra.Command) (err error) {
 	if file, _ := cmd.Flags().GetString(registrationCodeFlag); file != "" {
 		source = "--" + registrationCodeFlag
 		if hasCode(file) {
-			return apperr.Hintf(apperr.Usagef("%s takes a file, because other users can see the arguments of a command", source),
+			return apperr.SetHint(apperr.Usagef("%s takes a file, because other users can see the arguments of a command", source),
 				"pass - and paste the code, or set %s", registrationCodeVariable)
 		}
 		if text, err = a.registrationCodeFrom(cmd, file); err != nil {
@@ -56,7 +56,7 @@ func hasCode(text string) bool {
 func parseCodes(source, text string) ([]relayapi.RegistrationCode, error) {
 	codes, err := app.ParseCodes(string(userinput.UTF8([]byte(text))))
 	if err != nil {
-		return nil, apperr.Hintf(apperr.Usagef("%s: %v", source, err), "copy the whole code that ace relay invite printed")
+		return nil, apperr.SetHint(apperr.Usagef("%s: %v", source, err), "copy the whole code that ace relay invite printed")
 	}
 	return codes, nil
 }

@@ -33,9 +33,9 @@ func (a *Invocation) checkFields(answers []any) error {
 		}
 		err := apperr.Usagef("--fields: %s has no JSON member %q", a.Options.Command, f)
 		if near := config.Nearest(f, names); near != "" {
-			return apperr.Hintf(err, "did you mean %s?", near)
+			return apperr.SetHint(err, "did you mean %s?", near)
 		}
-		return apperr.Hintf(err, "--fields help lists them")
+		return apperr.SetHint(err, "--fields help lists them")
 	}
 	return nil
 }

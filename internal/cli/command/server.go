@@ -135,7 +135,7 @@ func (a *Invocation) AwaitUnlock(ctx context.Context, manager systemd.Manager, c
 // RestartToWait returns the error of a service whose new keys are locked. Its status makes
 // systemd start the service again, which then waits.
 func RestartToWait(err error) error {
-	return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal, Code: string(fault.IdentityUnavailable), Err: err},
+	return apperr.SetHint(&apperr.StatusError{Status: apperr.ExitLocal, Code: string(fault.IdentityUnavailable), Err: err},
 		"the keys have changed, so the service restarts and waits for ace unlock")
 }
 

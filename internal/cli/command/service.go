@@ -236,7 +236,7 @@ func ServiceError(err error, hint string) error {
 	if apperr.ExitOf(err) != apperr.ExitBug {
 		return err
 	}
-	return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.ServiceFailed, Err: err}, "%s", hint)
+	return apperr.SetHint(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.ServiceFailed, Err: err}, "%s", hint)
 }
 
 // checkUnattended fails if a service could not receive for the identity.
@@ -262,7 +262,7 @@ func (a *Invocation) checkUnattended(ctx context.Context, id *app.Identity) erro
 	if unlock.Check() == nil && a.managerAnswers(ctx, a.Service(service.RoleListener, id.Name)) {
 		return nil // the service waits for ace unlock, which cron cannot do
 	}
-	return apperr.Hintf(apperr.Usagef("the keys of %s need a passphrase, and a service cannot ask for it", id.Name),
+	return apperr.SetHint(apperr.Usagef("the keys of %s need a passphrase, and a service cannot ask for it", id.Name),
 		"store it in your keyring with %s, or pass --passphrase-file or --passphrase-command", a.CommandLine(id.Name, "identity passphrase --keyring"))
 }
 

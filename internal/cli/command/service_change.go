@@ -32,7 +32,7 @@ func (a *Invocation) ReviewService(ctx context.Context, s service.Service, text 
 	if old.Handler() == "" || next.Handler() != "" {
 		return nil
 	}
-	return apperr.Hintf(a.confirmNoHandler(ctx, old.Handler()), "nothing was changed; to restart the service with its handler, run ace service renew")
+	return apperr.SetHint(a.confirmNoHandler(ctx, old.Handler()), "nothing was changed; to restart the service with its handler, run ace service renew")
 }
 
 // confirmNoHandler asks a person before a handler is removed. A script gets a warning.

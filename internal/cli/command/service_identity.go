@@ -21,7 +21,7 @@ func (a *Invocation) nameLockingService(ctx context.Context, err error) error {
 	defer cancel()
 	for _, s := range a.ServiceUser().Services() {
 		if s.PID(ctx) == busy.Holder.PID {
-			return apperr.WithHint(err, "that process is %s; to stop it: %s; to start it again afterwards: %s", s.Role.Title(), s.StopCommand(), s.Restart())
+			return apperr.DefaultHint(err, "that process is %s; to stop it: %s; to start it again afterwards: %s", s.Role.Title(), s.StopCommand(), s.Restart())
 		}
 	}
 	return err

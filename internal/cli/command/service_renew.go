@@ -51,7 +51,7 @@ func (r RenewedServices) Render(p *view.Page) {
 func (a *Invocation) RenewService(ctx context.Context, id *app.Identity) (ServiceResult, error) {
 	s := a.Service(service.RoleListener, id.Name)
 	if !service.Installed(s) {
-		return ServiceResult{}, apperr.Hintf(apperr.Usagef("%s has no service to renew", id.Name), "run %s", a.CommandLine(id.Name, "service install"))
+		return ServiceResult{}, apperr.SetHint(apperr.Usagef("%s has no service to renew", id.Name), "run %s", a.CommandLine(id.Name, "service install"))
 	}
 	c, err := a.planRenewal(ctx, s, "")
 	if err != nil {

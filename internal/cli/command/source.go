@@ -58,7 +58,7 @@ func (a *Invocation) Sources(ctx context.Context, paths []string, name string, t
 func (a *Invocation) source(ctx context.Context, typed string) (s Source, err error) {
 	switch {
 	case typed == "-" && a.IO.InTTY:
-		return s, apperr.Hintf(apperr.Usagef("--file - reads standard input, which is a terminal"), "pipe the content in, or name a file")
+		return s, apperr.SetHint(apperr.Usagef("--file - reads standard input, which is a terminal"), "pipe the content in, or name a file")
 	case typed == "-":
 		return Source{Name: "stdin"}, nil
 	}

@@ -55,7 +55,7 @@ func (s *Batch) Record(target string, err error) error {
 	if s.Flags.JSON {
 		return s.PrintJSON(TargetError{s.hideSecrets(target), s.report(err)})
 	}
-	s.printError(apperr.WithHint(err, "the command failed for %s", target))
+	s.printError(apperr.DefaultHint(err, "the command failed for %s", target))
 	return nil
 }
 

@@ -54,13 +54,13 @@ func (o TextOptions) Body(text string) (wire.Value, error) {
 
 // withFileHint adds the next step to an error about a text that is too long.
 func withFileHint(err error) error {
-	return apperr.Hintf(err, "send the text as a file: use --file FILE, or --file - --name NAME for standard input")
+	return apperr.SetHint(err, "send the text as a file: use --file FILE, or --file - --name NAME for standard input")
 }
 
 // WithEncodingHint adds the next step to an error about a byte that is not UTF-8.
 func WithEncodingHint(err error) error {
 	if _, ok := errors.AsType[*userinput.InvalidByteError](err); ok {
-		return apperr.Hintf(err, "add --replace-invalid to send it anyway, or convert the text: iconv -f latin1 -t utf-8")
+		return apperr.SetHint(err, "add --replace-invalid to send it anyway, or convert the text: iconv -f latin1 -t utf-8")
 	}
 	return err
 }
@@ -72,7 +72,7 @@ func (a *Invocation) TextBody(text []string, o TextOptions) (wire.Value, error) 
 	case len(text) > 0 && text[0] != "-":
 		return o.Body(text[0])
 	case len(text) == 0 && a.IO.InTTY:
-		return wire.Value{}, apperr.Hintf(apperr.Usagef("the message text is missing"), "give the text in quotes, or - to read it from standard input")
+		return wire.Value{}, apperr.SetHint(apperr.Usagef("the message text is missing"), "give the text in quotes, or - to read it from standard input")
 	case a.Options.Passphrase.UsesStdin():
 		return wire.Value{}, apperr.Usagef("the passphrase and the text cannot both come from standard input")
 	}
@@ -95,6 +95,6 @@ func (a *Invocation) RefuseValueAsText(text []string, flag string, values ...str
 	if i := slices.Index(a.Args, flag); i < 0 || i+1 == len(a.Args) || a.Args[i+1] != text[0] {
 		return nil
 	}
-	return apperr.Hintf(apperr.Usagef("%q after %s would be the text of the message", text[0], flag),
+	return apperr.SetHint(apperr.Usagef("%q after %s would be the text of the message", text[0], flag),
 		"to give %s a value, write %[1]s=%s; to use the word as the text, write %[1]s -- %[2]s", flag, text[0])
 }

@@ -77,7 +77,7 @@ func (a *Invocation) openTrace() error {
 	if path != traceToError {
 		f, err := ownerfile.Append(path)
 		if err != nil {
-			return apperr.Hintf(err, "--trace=FILE needs a file that only you can read")
+			return apperr.SetHint(err, "--trace=FILE needs a file that only you can read")
 		}
 		t.w, t.file = f, f
 	}

@@ -47,7 +47,7 @@ func missingArguments(cmd *cobra.Command, given, least int) error {
 	if names := UsageWords(cmd.Use)[1:]; len(names) >= least {
 		missing = strings.ReplaceAll(strings.Join(names[given:least], " and "), "...", "")
 	}
-	return apperr.Hintf(apperr.Usagef("%s needs %s", cmd.CommandPath(), missing), "usage: %s", cmd.UseLine())
+	return apperr.SetHint(apperr.Usagef("%s needs %s", cmd.CommandPath(), missing), "usage: %s", cmd.UseLine())
 }
 
 // extraArguments reports too many arguments, with the most likely cause as a hint.
@@ -57,19 +57,19 @@ func (a *Invocation) extraArguments(cmd *cobra.Command, args []string, most int)
 	}
 	err := apperr.Usagef("unexpected argument %q", args[most])
 	if flag, value := a.detachedValue(cmd); flag != "" && len(args) == most+1 {
-		return apperr.Hintf(err, "to give %s a value, write %[1]s=%s", flag, quoted(value))
+		return apperr.SetHint(err, "to give %s a value, write %[1]s=%s", flag, quoted(value))
 	}
 	if text := args[len(args)-1]; cmd.Flags().Lookup("to") != nil && strings.Contains(text, " ") { // the text has its quotes
 		line := cmd.CommandPath()
 		for _, peer := range args[:len(args)-1] {
 			line += " --to " + quoted(peer)
 		}
-		return apperr.Hintf(err, "to write to several peers: %s %s", line, quoted(text))
+		return apperr.SetHint(err, "to write to several peers: %s %s", line, quoted(text))
 	}
 	if takesText(cmd) && most > 0 {
-		return apperr.Hintf(err, "put the text in quotes: %s %s", commandLine(cmd, args[:most-1]), quoted(strings.Join(args[most-1:], " ")))
+		return apperr.SetHint(err, "put the text in quotes: %s %s", commandLine(cmd, args[:most-1]), quoted(strings.Join(args[most-1:], " ")))
 	}
-	return apperr.Hintf(err, "usage: %s", cmd.UseLine())
+	return apperr.SetHint(err, "usage: %s", cmd.UseLine())
 }
 
 // detachedValue finds a flag with an optional value that is followed by a word,
@@ -110,12 +110,12 @@ func (a *Invocation) FlagError(cmd *cobra.Command, err error) error {
 	name, _, _ := strings.Cut(typed, "=")
 	usage := apperr.Usagef("unknown flag: %s", name)
 	if near := nearestFlag(cmd, strings.TrimLeft(name, "-")); near != "" {
-		return apperr.Hintf(usage, "did you mean --%s?", near)
+		return apperr.SetHint(usage, "did you mean --%s?", near)
 	}
 	if takesText(cmd) && !looksLikeFlag(name) {
-		return apperr.Hintf(usage, `text that starts with "-" needs "--" before it: %s -- %s`, commandLine(cmd, cmd.Flags().Args()), quoted(typed))
+		return apperr.SetHint(usage, `text that starts with "-" needs "--" before it: %s -- %s`, commandLine(cmd, cmd.Flags().Args()), quoted(typed))
 	}
-	return apperr.Hintf(usage, "list the flags with: %s --help", a.Options.Command)
+	return apperr.SetHint(usage, "list the flags with: %s --help", a.Options.Command)
 }
 
 // typedFlag returns the argument that contains an unknown flag. For a group of
@@ -172,15 +172,15 @@ func (a *Invocation) UnknownCommand(parent *cobra.Command, name string) error {
 	}
 	parent.SuggestionsMinimumDistance = 2
 	if near := parent.SuggestionsFor(name); len(near) > 0 {
-		return apperr.Hintf(err, "did you mean %s %s?", parent.CommandPath(), strings.Join(near, " or "))
+		return apperr.SetHint(err, "did you mean %s %s?", parent.CommandPath(), strings.Join(near, " or "))
 	}
 	if nested := nestedCommands(parent, name); len(nested) > 0 {
-		return apperr.Hintf(err, "did you mean %s?", strings.Join(nested, " or "))
+		return apperr.SetHint(err, "did you mean %s?", strings.Join(nested, " or "))
 	}
 	if !parent.HasParent() {
-		return apperr.Hintf(err, "ace help --all lists the commands")
+		return apperr.SetHint(err, "ace help --all lists the commands")
 	}
-	return apperr.Hintf(err, "%s --help lists the commands", parent.CommandPath())
+	return apperr.SetHint(err, "%s --help lists the commands", parent.CommandPath())
 }
 
 // nestedCommands returns the commands with a name in the groups of parent.

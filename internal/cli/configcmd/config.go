@@ -80,7 +80,7 @@ func parseKey(typed string) (tomlfile.Key, error) {
 func exactKey(typed string) (tomlfile.Key, error) {
 	key, err := tomlfile.ParseKey(typed)
 	if err != nil {
-		return nil, apperr.Hintf(apperr.Usagef("%v", err), "ace config show lists the keys")
+		return nil, apperr.SetHint(apperr.Usagef("%v", err), "ace config show lists the keys")
 	}
 	return key, nil
 }

@@ -40,7 +40,7 @@ func runEdit(ctx context.Context, a *command.Invocation) error {
 	}
 	editor, ok := a.Editor()
 	if !ok {
-		return apperr.Hintf(apperr.Usagef("cannot open an editor without interactive input"), "use ace config set KEY VALUE")
+		return apperr.SetHint(apperr.Usagef("cannot open an editor without interactive input"), "use ace config set KEY VALUE")
 	}
 	original, err := config.Content(targetFile(a))
 	if err != nil {
@@ -53,7 +53,7 @@ func runEdit(ctx context.Context, a *command.Invocation) error {
 	before := written(targetFile(a))
 	changed, err := d.editAndSave(ctx)
 	if err != nil && d.modified() {
-		return apperr.Hintf(err, "the configuration is unchanged; your edits are in %s", d.path)
+		return apperr.SetHint(err, "the configuration is unchanged; your edits are in %s", d.path)
 	}
 	os.Remove(d.path)
 	if err != nil {

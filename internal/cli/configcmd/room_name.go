@@ -14,7 +14,7 @@ func refuseRoomName(a *command.Invocation, key []string) error {
 	}
 	for _, room := range a.Known().Rooms {
 		if strings.EqualFold(room[0], key[1]) {
-			return apperr.Hintf(apperr.Usagef("%s is the name of a room", room[0]), "choose another name for the list, or first run ace room rename %s NAME", room[0])
+			return apperr.SetHint(apperr.Usagef("%s is the name of a room", room[0]), "choose another name for the list, or first run ace room rename %s NAME", room[0])
 		}
 	}
 	return nil

@@ -151,7 +151,7 @@ func (r *reader) get(typed string) (setting, error) {
 		return setting{}, err
 	}
 	if t, err := config.TypeOf(key); err == nil && tomlfile.IsTable(t) {
-		return setting{}, apperr.Hintf(apperr.Usagef("%s is a table, not a single value", key), "ace config show lists its keys")
+		return setting{}, apperr.SetHint(apperr.Usagef("%s is a table, not a single value", key), "ace config show lists its keys")
 	}
 	list, err := r.list(false)
 	if err != nil {
@@ -163,5 +163,5 @@ func (r *reader) get(typed string) (setting, error) {
 		}
 	}
 	unset := &apperr.StatusError{Status: apperr.ExitEmpty, Code: apperr.CodeEmpty, Err: fmt.Errorf("%s is not set", key)}
-	return setting{}, apperr.Hintf(unset, "set it with ace config set %s VALUE", view.ShellQuote(key.String()))
+	return setting{}, apperr.SetHint(unset, "set it with ace config set %s VALUE", view.ShellQuote(key.String()))
 }

@@ -85,7 +85,7 @@ yet, and the result names each member.`,
 			if f.State == core.StateQuarantined {
 				hint = "your policy withheld it; see ace quarantine list"
 			}
-			return apperr.Hintf(apperr.Usagef("the file has already arrived"), "%s", hint)
+			return apperr.SetHint(apperr.Usagef("the file has already arrived"), "%s", hint)
 		}
 		ctx, cancel := a.Deadline(ctx)
 		defer cancel()

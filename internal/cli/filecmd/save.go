@@ -50,7 +50,7 @@ its ID is added to the name.`,
 		case !all:
 			return apperr.Usagef("give the ID of a file, or --all")
 		case force:
-			return apperr.Hintf(apperr.Usagef("--all replaces no file, so it cannot be combined with --force"), "choose an empty folder with -o")
+			return apperr.SetHint(apperr.Usagef("--all replaces no file, so it cannot be combined with --force"), "choose an empty folder with -o")
 		}
 		return saveAll(ctx, a, output)
 	})

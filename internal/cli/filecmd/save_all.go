@@ -29,7 +29,7 @@ func saveAll(ctx context.Context, a *command.Invocation, output string) (err err
 		return err
 	}
 	if info, err := os.Stat(folder); err != nil || !info.IsDir() {
-		return apperr.Hintf(apperr.Usagef("with --all, -o must name a folder, and %s is not one", output), "create it first")
+		return apperr.SetHint(apperr.Usagef("with --all, -o must name a folder, and %s is not one", output), "create it first")
 	}
 	s, err := a.OpenLocal(ctx)
 	if err != nil {

@@ -45,7 +45,7 @@ func isStream(path string) bool {
 }
 
 func errTerminal() error {
-	return apperr.Hintf(apperr.Usagef("a file from a peer could control your terminal"), "pipe it into a program such as less, or save it without -o")
+	return apperr.SetHint(apperr.Usagef("a file from a peer could control your terminal"), "pipe it into a program such as less, or save it without -o")
 }
 
 func copyToOutput(ctx context.Context, a *command.Invocation, s *app.Session, f core.File) error {

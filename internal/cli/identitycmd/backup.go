@@ -330,5 +330,5 @@ func openBackupKeys(ctx context.Context, a *command.Invocation, c *keystore.Back
 		return keysSealed, nil
 	}
 	err = c.OpenKeys(pass)
-	return keysOpened, apperr.WithHint(err, "use the passphrase that the keys had when the backup was created")
+	return keysOpened, apperr.DefaultHint(err, "use the passphrase that the keys had when the backup was created")
 }

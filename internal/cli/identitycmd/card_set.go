@@ -223,7 +223,7 @@ func (o cardChange) apply(s *config.Settings) error {
 		s.Reconnect = o.reconnect
 	}
 	if given("settlement") && !slices.Contains(s.Profiles, profile.CommerceID) {
-		return apperr.Hintf(apperr.Usagef("--settlement needs the profile %s, which is not enabled", profile.CommerceID), "enable it first: ace profile install commerce")
+		return apperr.SetHint(apperr.Usagef("--settlement needs the profile %s, which is not enabled", profile.CommerceID), "enable it first: ace profile install commerce")
 	}
 	if err := o.applyRegistry(s); err != nil {
 		return err
@@ -328,5 +328,5 @@ func (o cardChange) publish(ctx context.Context, a *command.Invocation, s *app.S
 			return nil
 		}))
 	}
-	return nil, apperr.WithHint(err, "the change is saved; to publish it: %s", commandFor(a, s.Identity().Name, "publish"))
+	return nil, apperr.DefaultHint(err, "the change is saved; to publish it: %s", commandFor(a, s.Identity().Name, "publish"))
 }

@@ -127,7 +127,7 @@ func runIdentityDestroy(ctx context.Context, a *command.Invocation, id *app.Iden
 	}
 	defer release()
 	if _, err := custody.EraseFiles(id.Mesh().CustodyPath()); err != nil {
-		return apperr.WithHint(err, "the identity was not destroyed, because its custody store could not be erased")
+		return apperr.DefaultHint(err, "the identity was not destroyed, because its custody store could not be erased")
 	}
 	entry := a.KeyringEntry(id.Name)
 	tomb, err := id.Store.Destroy(a.Options.Command, now)

@@ -98,7 +98,7 @@ func roomNames(list []room.Room) string {
 // offerToLeave asks a person whether to leave the rooms. It refuses --leave-rooms for an owner.
 func (d *departure) offerToLeave(ctx context.Context) error {
 	if d.leave && len(d.owned) > 0 {
-		return apperr.Hintf(rooms.Of(d.session).CheckLeave(d.owned[0]), "nothing was destroyed; transfer %s first, or omit --leave-rooms", roomNames(d.owned))
+		return apperr.SetHint(rooms.Of(d.session).CheckLeave(d.owned[0]), "nothing was destroyed; transfer %s first, or omit --leave-rooms", roomNames(d.owned))
 	}
 	if d.leave || len(d.leavable) == 0 || !d.a.Interactive() || d.a.Flags.Yes {
 		return nil
@@ -124,7 +124,7 @@ func (d *departure) run(ctx context.Context) error {
 	if err == nil && d.unregister {
 		_, err = unregisterSession(ctx, d.a, d.session)
 	}
-	return apperr.WithHint(err, skip)
+	return apperr.DefaultHint(err, skip)
 }
 
 func (d *departure) leaveRooms(ctx context.Context) error {
@@ -149,6 +149,6 @@ func (d *departure) leaveRooms(ctx context.Context) error {
 	if err != nil || len(untold) == 0 {
 		return err
 	}
-	return apperr.Hintf(fault.New(fault.RelayUnavailable, "some members have not been told that %s has left", d.id.Name),
+	return apperr.SetHint(fault.New(fault.RelayUnavailable, "some members have not been told that %s has left", d.id.Name),
 		"nothing was destroyed; to try again, run the command with --leave-rooms; to go ahead anyway, run it without")
 }

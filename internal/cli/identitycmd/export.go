@@ -87,7 +87,7 @@ func runIdentityExport(ctx context.Context, a *command.Invocation, args []string
 		return apperr.Usagef("--next-root needs --secret")
 	}
 	if !o.public {
-		return apperr.Hintf(apperr.Usagef("--public is required, or --secret for the keys"), "to copy the secret keys, create a backup: ace identity backup create -o FILE")
+		return apperr.SetHint(apperr.Usagef("--public is required, or --secret for the keys"), "to copy the secret keys, create a backup: ace identity backup create -o FILE")
 	}
 	if o.card && o.descriptor {
 		return apperr.Usagef("--descriptor and --card cannot be used together")
@@ -156,7 +156,7 @@ func ownDescriptor(ctx context.Context, a *command.Invocation, id *app.Identity)
 			return raw, &d.ExpiresAt, nil
 		}
 	}
-	return nil, nil, apperr.Hintf(fault.New(fault.IdentityUnavailable, "%s has no valid published descriptor", id.Name), "publish one: %s", commandFor(a, id.Name, "publish"))
+	return nil, nil, apperr.SetHint(fault.New(fault.IdentityUnavailable, "%s has no valid published descriptor", id.Name), "publish one: %s", commandFor(a, id.Name, "publish"))
 }
 
 // ownCard returns the last published card if it is still valid. A new signing key
@@ -172,7 +172,7 @@ func ownCard(ctx context.Context, a *command.Invocation, id *app.Identity) ([]by
 		return nil, err
 	}
 	if card == nil || relay == "" || card.KELEnd() != s.Keys().Identity.State().LastHash() {
-		return nil, apperr.Hintf(fault.New(fault.IdentityUnavailable, "%s has no valid published card", id.Name), "publish one: %s", commandFor(a, id.Name, "publish"))
+		return nil, apperr.SetHint(fault.New(fault.IdentityUnavailable, "%s has no valid published card", id.Name), "publish one: %s", commandFor(a, id.Name, "publish"))
 	}
 	return card.Raw(), nil
 }

@@ -97,7 +97,7 @@ func runIdentityImport(ctx context.Context, a *command.Invocation, path string, 
 	}
 	defer export.Destroy()
 	if _, err := keystore.Open(a.IdentityDir(o.name)); !errors.Is(err, fault.IdentityUnavailable) {
-		return apperr.Hintf(apperr.Usagef("the identity %q exists and is never replaced", o.name), "choose another name with --name")
+		return apperr.SetHint(apperr.Usagef("the identity %q exists and is never replaced", o.name), "choose another name with --name")
 	}
 	i := &rekey.Import{Export: export, Settings: config.Settings{Contact: descriptor.ContactClosed, Profiles: []string{profile.TextID, file.ID}}}
 	if err := chooseRelay(ctx, a, &i.Settings, o.name); err != nil {
@@ -141,7 +141,7 @@ func runIdentityImport(ctx context.Context, a *command.Invocation, path string, 
 	if err := a.Print(result); err != nil {
 		return err
 	}
-	return apperr.WithHint(failed, "the identity was imported; to publish it: %s", commandFor(a, id.Name, "publish"))
+	return apperr.DefaultHint(failed, "the identity was imported; to publish it: %s", commandFor(a, id.Name, "publish"))
 }
 
 func readExport(a *command.Invocation, path string) (*keystore.Export, error) {
@@ -151,7 +151,7 @@ func readExport(a *command.Invocation, path string) (*keystore.Export, error) {
 	}
 	defer clear(text)
 	export, err := keystore.DecodeExport(text, a.Now())
-	return export, apperr.Hintf(err, "use an unchanged export from an official SDK or from ace identity export --secret; for a backup, use ace identity backup restore")
+	return export, apperr.SetHint(err, "use an unchanged export from an official SDK or from ace identity export --secret; for a backup, use ace identity backup restore")
 }
 
 // protectImport chooses the passphrases, and the file for the export's next root.

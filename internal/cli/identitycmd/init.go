@@ -148,7 +148,7 @@ func runInit(ctx context.Context, a *command.Invocation, o initOptions) error {
 	if err := a.Print(answer); err != nil {
 		return err
 	}
-	return apperr.WithHint(publishErr, "the identity was created; to publish it: %s", commandFor(a, id.Name, "publish"))
+	return apperr.DefaultHint(publishErr, "the identity was created; to publish it: %s", commandFor(a, id.Name, "publish"))
 }
 
 // initExists handles an identity that already exists.
@@ -163,13 +163,13 @@ func initExists(a *command.Invocation, o initOptions) (done bool, err error) {
 	if !o.ifMissing {
 		exists := apperr.Usagef("the identity %q exists and is never replaced", o.name)
 		if id.Settings.Relay == "" && a.Options.Relay != "" {
-			return false, apperr.Hintf(exists, "it has no relay yet; to set one: %s", commandFor(a, id.Name, "publish --relay URL"))
+			return false, apperr.SetHint(exists, "it has no relay yet; to set one: %s", commandFor(a, id.Name, "publish --relay URL"))
 		}
 		if relay := a.Options.RegistrationCode.Relay(); relay != "" && relay == id.Settings.Relay {
-			return false, apperr.Hintf(exists, "to register it with this code: %s; for another identity, pass --name",
+			return false, apperr.SetHint(exists, "to register it with this code: %s; for another identity, pass --name",
 				commandFor(a, id.Name, "publish --registration-code-file -"))
 		}
-		return false, apperr.Hintf(exists, "choose another name with --name; in a script, use ace init --if-missing")
+		return false, apperr.SetHint(exists, "choose another name with --name; in a script, use ace init --if-missing")
 	}
 	answer := initResult{}
 	if answer.identityResult, err = describe(a, id); err != nil {
@@ -225,7 +225,7 @@ func checkHandle(ctx context.Context, a *command.Invocation, s config.Settings) 
 		return nil
 	}
 	if err := config.CheckHandleRelay(s.Handle, s.Relay); err != nil {
-		return apperr.Hintf(err, "leave out --handle, or choose another relay")
+		return apperr.SetHint(err, "leave out --handle, or choose another relay")
 	}
 	return a.Confirm(ctx, "Claim the permanent handle "+config.HandleAddress(s.Handle, s.Relay)+"?")
 }
@@ -328,7 +328,7 @@ func publishNew(ctx context.Context, a *command.Invocation, id *app.Identity, pa
 	defer s.Close()
 	answer, err := publish(ctx, a, s, false)
 	if app.HandleTaken(err) { // the refusal is permanent, so do not request it again
-		err = apperr.Hintf(err, "if the handle was yours before a reinstall, see ace identity recover --help; otherwise choose another one: %s", commandFor(a, id.Name, "publish --handle NAME"))
+		err = apperr.SetHint(err, "if the handle was yours before a reinstall, see ace identity recover --help; otherwise choose another one: %s", commandFor(a, id.Name, "publish --handle NAME"))
 		return nil, errors.Join(err, a.ChangeSettings(id, func(s *config.Settings) error {
 			s.Handle = ""
 			return nil

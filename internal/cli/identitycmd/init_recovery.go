@@ -45,7 +45,7 @@ func suggestRecovery(ctx context.Context, a *command.Invocation, o initOptions, 
 		if key, ok := ownerOfHandle(ctx, a, orphans[:min(len(orphans), maxOrphans)], s); ok {
 			taken := fault.New(fault.RelayRejected, "%s belongs to your earlier identity %s, so no new one was created", config.HandleAddress(s.Handle, s.Relay), key.aceID)
 			taken.Remote = string(relayapi.HandleTaken)
-			return apperr.Hintf(taken, "restore a backup with ace identity backup restore FILE, or recover the identity: %s", recoverWith(key))
+			return apperr.SetHint(taken, "restore a backup with ace identity backup restore FILE, or recover the identity: %s", recoverWith(key))
 		}
 	}
 	i := slices.IndexFunc(orphans, func(key orphan) bool { return isRecoveryFileOf(o.name, filepath.Base(key.path)) })

@@ -68,7 +68,7 @@ func nextRootFile(a *command.Invocation, flag, path, byDefault string, s *config
 		return newFileOutsideData(a, flag, what, path)
 	}
 	if err := checkCreatable(filepath.Dir(byDefault)); err != nil {
-		return "", apperr.Hintf(fault.Wrapf(fault.StorageFailed, err, "the %s cannot be saved in its default place", what),
+		return "", apperr.SetHint(fault.Wrapf(fault.StorageFailed, err, "the %s cannot be saved in its default place", what),
 			"choose a file outside the ace data folder with %s FILE", flag)
 	}
 	s.NextRoot = byDefault

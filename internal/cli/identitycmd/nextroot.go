@@ -37,9 +37,9 @@ func (n *nextRoots) add(c *cobra.Command) {
 func nextRootInfo(ctx context.Context, path string) (aceID string, encrypted bool, err error) {
 	aceID, encrypted, err = readNextRootInfo(ctx, path)
 	if errors.Is(err, fault.IdentityUnavailable) {
-		return "", false, apperr.Hintf(err, "pass the path of your recovery key with --next-root")
+		return "", false, apperr.SetHint(err, "pass the path of your recovery key with --next-root")
 	}
-	return aceID, encrypted, apperr.Hintf(err, "--next-root needs a complete copy of the newest recovery key file, readable only by you")
+	return aceID, encrypted, apperr.SetHint(err, "--next-root needs a complete copy of the newest recovery key file, readable only by you")
 }
 
 // startAgain is the advice for a user who cannot open the recovery key.
@@ -68,9 +68,9 @@ func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.St
 		return nil, err
 	}
 	if o.seed, err = readNextRoot(ctx, n.file, log, o.pass); err != nil && encrypted {
-		return nil, apperr.WithHint(err, "use the newest recovery key, and pass its passphrase with --next-root-passphrase-file, -fd or -command; %s", startAgain)
+		return nil, apperr.DefaultHint(err, "use the newest recovery key, and pass its passphrase with --next-root-passphrase-file, -fd or -command; %s", startAgain)
 	}
-	return o, apperr.WithHint(err, "pass the newest recovery key of this identity with --next-root")
+	return o, apperr.DefaultHint(err, "pass the newest recovery key of this identity with --next-root")
 }
 
 // path chooses the file for the new next root, as nextRootPath does for the first.
@@ -123,7 +123,7 @@ func (r *renewal) nextRoots(ctx context.Context, flags *nextRoots, log *kel.Stat
 			return next, err
 		}
 		if next.Digest == log.Next() {
-			return next, apperr.Hintf(apperr.Usagef("this is the digest of the current recovery key, which can be used only once"),
+			return next, apperr.SetHint(apperr.Usagef("this is the digest of the current recovery key, which can be used only once"),
 				"create another key with ace identity next-root, and pass its digest with --new-next-root")
 		}
 	}
@@ -132,7 +132,7 @@ func (r *renewal) nextRoots(ctx context.Context, flags *nextRoots, log *kel.Stat
 		flags.file = s.NextRoot
 	}
 	if flags.file == "" && next.Digest != "" {
-		return next, apperr.Hintf(apperr.Usagef("the digest names the new recovery key, but the file of the current one is needed too"),
+		return next, apperr.SetHint(apperr.Usagef("the digest names the new recovery key, but the file of the current one is needed too"),
 			"pass --next-root FILE --new-next-root %s", next.Digest)
 	}
 	if flags.file == "" {

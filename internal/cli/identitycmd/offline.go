@@ -88,7 +88,7 @@ func parseDigest(name, typed, out string, pass config.PassphraseSource) (string,
 	digest := digestText(typed)
 	switch {
 	case !wire.IsHexDigest(digest):
-		return "", apperr.Hintf(apperr.Usagef("--%s must be a digest of 64 hex digits, not %.80q", name, typed),
+		return "", apperr.SetHint(apperr.Usagef("--%s must be a digest of 64 hex digits, not %.80q", name, typed),
 			"ace identity next-root prints one; to create the key on this machine, use --%s-out FILE", name)
 	case out != "" || pass.Given():
 		return "", apperr.Usagef("--%[1]s names a key that exists elsewhere, so --%[1]s-out and --%[1]s-passphrase flags do not apply", name)
@@ -137,7 +137,7 @@ func ownerOfOfflineKey(ctx context.Context, a *command.Invocation, file, typed s
 			return log.ACEID(), nil
 		}
 	}
-	return "", apperr.Hintf(apperr.Usagef("%s does not name its identity, and it is not the current recovery key of one on this machine", file),
+	return "", apperr.SetHint(apperr.Usagef("%s does not name its identity, and it is not the current recovery key of one on this machine", file),
 		"name the identity with --id @name@host or --id ACE_ID, or pass its log with --kel FILE")
 }
 

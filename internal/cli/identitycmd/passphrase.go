@@ -113,7 +113,7 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 	if o.nextRoot != "" { // check the file before anything changes
 		seed, err := readNextRoot(ctx, o.nextRoot, log, next)
 		if err != nil {
-			return apperr.WithHint(err, "use the newest recovery key, and pass its passphrase with --next-root-passphrase-file, -fd or -command")
+			return apperr.DefaultHint(err, "use the newest recovery key, and pass its passphrase with --next-root-passphrase-file, -fd or -command")
 		}
 		seed.Destroy()
 	}
@@ -123,7 +123,7 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 	}
 	defer clear(fresh)
 	if o.nextRoot != "" && keyring.Generated(fresh) {
-		return apperr.Hintf(apperr.Usagef("the recovery key must open without this machine's keyring, so it cannot get a random passphrase"),
+		return apperr.SetHint(apperr.Usagef("the recovery key must open without this machine's keyring, so it cannot get a random passphrase"),
 			"omit --next-root, or choose a passphrase with --new-passphrase-file")
 	}
 	if err := a.ChangePassphrase(ctx, id, app.PassphraseChange{Old: old, New: fresh, Keyring: o.keyring}); err != nil {
@@ -138,7 +138,7 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 			err = keystore.ChangeNextRootPassphrase(path, log, next, fresh)
 		}
 		if err != nil {
-			return apperr.WithHint(err, "the keys already have the new passphrase, but the recovery key still has its old one")
+			return apperr.DefaultHint(err, "the keys already have the new passphrase, but the recovery key still has its old one")
 		}
 		answer.NextRoot = &path
 	}

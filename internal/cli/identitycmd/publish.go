@@ -67,7 +67,7 @@ func runPublish(ctx context.Context, a *command.Invocation, force bool, handle, 
 		err = refusedClock(ctx, a, s)
 	}
 	if err != nil && before.Handle != "" && before.Handle != id.Settings.Handle {
-		return apperr.WithHint(err, "a handle is permanent, and this identity already has %s", config.HandleAddress(before.Handle, s.Relay()))
+		return apperr.DefaultHint(err, "a handle is permanent, and this identity already has %s", config.HandleAddress(before.Handle, s.Relay()))
 	}
 	if err != nil {
 		return err

@@ -72,12 +72,12 @@ func runIdentityRename(a *command.Invocation, from, to string) error {
 		return err
 	}
 	if err := a.FollowRename(from, to); err != nil {
-		return apperr.WithHint(err, "the identity was renamed; to keep it as the default, run ace identity use %s", to)
+		return apperr.DefaultHint(err, "the identity was renamed; to keep it as the default, run ace identity use %s", to)
 	}
 	answer := renamedResult{Name: to, Before: from, ACEID: log.ACEID(), Folder: store.Dir(), Default: a.Config().DefaultIdentity == from}
 	if answer.Default {
 		if err := setDefaultIdentity(configFile(a), to); err != nil {
-			return apperr.WithHint(err, "the identity was renamed to %s, but default_identity was not updated", to)
+			return apperr.DefaultHint(err, "the identity was renamed to %s, but default_identity was not updated", to)
 		}
 	}
 	a.WarnOfRenamedServices(from)

@@ -175,7 +175,7 @@ func printRestored(ctx context.Context, a *command.Invocation, r *rekey.Restore)
 	if r.Contents != nil {
 		stopped, err := store.StoppedByBackup(ctx, r.Identity.StorePath())
 		if err != nil {
-			return apperr.WithHint(err, "the backup was restored; to see its unfinished messages: %s", answer.list)
+			return apperr.DefaultHint(err, "the backup was restored; to see its unfinished messages: %s", answer.list)
 		}
 		var ids, texts []string
 		for _, m := range stopped {

@@ -75,7 +75,7 @@ func runIdentitySafety(ctx context.Context, a *command.Invocation, args []string
 	return a.WithPeer(ctx, a.OpenLocal, (*peers.Service).Resolve, args[0], func(ctx context.Context, s *app.Session, peer string) error {
 		log, err := s.Endpoint().PinnedLog(ctx, peer)
 		if err != nil {
-			return apperr.WithHint(err, "fetch and pin the peer's keys first: ace lookup %s", peer)
+			return apperr.DefaultHint(err, "fetch and pin the peer's keys first: ace lookup %s", peer)
 		}
 		return a.Print(newSafetyResult(log, args[0], false))
 	})

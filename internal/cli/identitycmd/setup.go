@@ -94,7 +94,7 @@ func checkNewIdentity(a *command.Invocation, name string) error {
 }
 
 func checkDataFolder(a *command.Invocation) error {
-	return apperr.Hintf(fault.Wrap(fault.StorageFailed, checkCreatable(a.IdentitiesDir())), "choose a writable data folder with --home DIR or ACE_HOME")
+	return apperr.SetHint(fault.Wrap(fault.StorageFailed, checkCreatable(a.IdentitiesDir())), "choose a writable data folder with --home DIR or ACE_HOME")
 }
 
 // hasKeyring reports whether a keyring accepts entries, unless the user has chosen another
@@ -122,7 +122,7 @@ func hasKeyring(ctx context.Context, a *command.Invocation, name string) bool {
 // that identifies a self-signed relay.
 func checkRelay(ctx context.Context, a *command.Invocation, s config.Settings) error {
 	if s.Relay == "" {
-		return apperr.Hintf(apperr.Usagef("a link needs a relay, where others leave messages for you"),
+		return apperr.SetHint(apperr.Usagef("a link needs a relay, where others leave messages for you"),
 			"pass --relay URL; to run a relay for your own network, see ace relay serve --help")
 	}
 	ask := func() error {
@@ -142,10 +142,10 @@ func checkRelay(ctx context.Context, a *command.Invocation, s config.Settings) e
 		err = ask()
 	}
 	if code := a.Options.RegistrationCode.Relay(); code != "" && code != s.Relay {
-		return apperr.Hintf(apperr.Usagef("the registration code is for %s, not for %s", code, s.Relay), "pass --relay %s", code)
+		return apperr.SetHint(apperr.Usagef("the registration code is for %s, not for %s", code, s.Relay), "pass --relay %s", code)
 	}
 	if err != nil && apperr.NetworkHint(err) == "" {
-		return apperr.WithHint(err, "nothing was created; check the URL %s, and try again", s.Relay)
+		return apperr.DefaultHint(err, "nothing was created; check the URL %s, and try again", s.Relay)
 	}
 	return err
 }

@@ -51,7 +51,7 @@ connect fail, and ace maintain does not contact the relay.`,
 		}
 		answer, err := unregisterIdentity(ctx, a, id)
 		if len(answer.relays) > 1 && errors.Is(err, fault.RelayUnavailable) {
-			return apperr.WithHint(err, "when that relay is back, run this again: %s", commandFor(a, id.Name, "unpublish"))
+			return apperr.DefaultHint(err, "when that relay is back, run this again: %s", commandFor(a, id.Name, "unpublish"))
 		}
 		if err != nil {
 			return err

@@ -185,9 +185,9 @@ func unknownEvent(pattern string) error {
 	}
 	err := apperr.Usagef("--event: no event matches %q", pattern)
 	if near := config.Nearest(pattern, names); near != "" {
-		return apperr.Hintf(err, "did you mean %s?", near)
+		return apperr.SetHint(err, "did you mean %s?", near)
 	}
-	return apperr.Hintf(err, "* matches any characters, as in 'pin.*'; to list the events, run: ace help audit-events")
+	return apperr.SetHint(err, "* matches any characters, as in 'pin.*'; to list the events, run: ace help audit-events")
 }
 
 // followAudit prints entries as they come, until a signal or --timeout ends it.

@@ -137,7 +137,7 @@ func verifyCredential(ctx context.Context, s *app.Session, file string, text []b
 	}
 	c, err := s.Endpoint().VerifyCredential(ctx, v)
 	if c != nil && errors.Is(err, fault.StalePeerBinding) { // a failed lookup returns no credential
-		return nil, apperr.Hintf(err, "the key that signed this credential is not the issuer's current key; ask the issuer for a new credential")
+		return nil, apperr.SetHint(err, "the key that signed this credential is not the issuer's current key; ask the issuer for a new credential")
 	}
 	return c, err
 }

@@ -91,7 +91,7 @@ func runDelegationPublish(ctx context.Context, a *command.Invocation, file strin
 		return err
 	}
 	if !slices.Contains(id.Settings.Profiles, profile.DelegationID) {
-		return apperr.Hintf(apperr.Usagef("the profile %s is not enabled", profile.DelegationID), "enable it first: ace profile install delegation")
+		return apperr.SetHint(apperr.Usagef("the profile %s is not enabled", profile.DelegationID), "enable it first: ace profile install delegation")
 	}
 	s, err := a.OpenAs(ctx, id)
 	if err != nil {
@@ -105,7 +105,7 @@ func runDelegationPublish(ctx context.Context, a *command.Invocation, file strin
 	case err != nil:
 		return err
 	case c.Subject != s.ACEID():
-		return apperr.Hintf(fault.New(fault.InvalidAuthorization, "the credential was issued to %s, not to %s", c.Subject, id.Name),
+		return apperr.SetHint(fault.New(fault.InvalidAuthorization, "the credential was issued to %s, not to %s", c.Subject, id.Name),
 			"select that identity with --as, or ask the issuer for a credential for %s", s.ACEID())
 	}
 	now := a.Now()
@@ -116,7 +116,7 @@ func runDelegationPublish(ctx context.Context, a *command.Invocation, file strin
 		}
 		list = slices.DeleteFunc(list, func(e savedCredential) bool { return e.Issuer == c.Issuer || e.ExpiresAt <= now })
 		if len(list) == maxCredentials {
-			return apperr.Hintf(apperr.Usagef("a descriptor holds at most %d credentials", maxCredentials), "remove one first: ace delegation withdraw ISSUER")
+			return apperr.SetHint(apperr.Usagef("a descriptor holds at most %d credentials", maxCredentials), "remove one first: ace delegation withdraw ISSUER")
 		}
 		s.Credentials = nil
 		for _, e := range append(list, savedCredential{c}) {
@@ -146,7 +146,7 @@ func runDelegationWithdraw(ctx context.Context, a *command.Invocation, issuer st
 		}
 		at := slices.IndexFunc(list, func(e savedCredential) bool { return e.Issuer == issuer })
 		if at < 0 {
-			return apperr.Hintf(fault.New(fault.InvalidArgument, "you have no credential from %s", issuer), "list your credentials: ace delegation list")
+			return apperr.SetHint(fault.New(fault.InvalidArgument, "you have no credential from %s", issuer), "list your credentials: ace delegation list")
 		}
 		s.Credentials = slices.Delete(s.Credentials, at, at+1)
 		return nil
@@ -169,7 +169,7 @@ func publishShown(ctx context.Context, a *command.Invocation, opened *app.Sessio
 	defer s.Close()
 	result, err := a.PublishWith(ctx, s, core.PublishOptions{Unasked: true})
 	if err != nil {
-		return apperr.WithHint(err, "the change is saved; publish it later: %s", s.Command("publish"))
+		return apperr.DefaultHint(err, "the change is saved; publish it later: %s", s.Command("publish"))
 	}
 	return printShown(ctx, a, s, &result)
 }

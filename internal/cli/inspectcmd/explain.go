@@ -75,9 +75,9 @@ func runExplain(a *command.Invocation, args []string) error {
 	if !ok {
 		err := apperr.Usagef("unknown error code %q", args[0])
 		if near := config.Nearest(userinput.Code(args[0]), codes()); near != "" {
-			return apperr.Hintf(err, "did you mean %s?", near)
+			return apperr.SetHint(err, "did you mean %s?", near)
 		}
-		return apperr.Hintf(err, "list the codes: ace explain")
+		return apperr.SetHint(err, "list the codes: ace explain")
 	}
 	return a.Print(explain(e))
 }

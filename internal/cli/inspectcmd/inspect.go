@@ -226,7 +226,7 @@ func inspectOutgoing(ctx context.Context, a *command.Invocation, typed string) e
 	defer s.Close()
 	entry, err := send.New(s).Entry(ctx, typed)
 	if err != nil {
-		return apperr.Hintf(err, "list your outgoing messages: ace outbox list")
+		return apperr.SetHint(err, "list your outgoing messages: ace outbox list")
 	}
 	shown, err := s.Endpoint().Shown(ctx, entry.MessageID)
 	if err != nil {

@@ -112,7 +112,7 @@ func runPermitRenew(ctx context.Context, a *command.Invocation, typed string) er
 		defer s.UpkeepAroundSend(ctx)()
 		c, err := s.Endpoint().RenewPermit(ctx, peer)
 		if errors.Is(err, fault.NotPermitted) && peers.Of(s).Blocks(ctx, peer) {
-			return apperr.Hintf(err, "you blocked this peer; run ace contact unblock %s, then ace connect %[1]s", view.ShellQuote(typed))
+			return apperr.SetHint(err, "you blocked this peer; run ace contact unblock %s, then ace connect %[1]s", view.ShellQuote(typed))
 		}
 		if err != nil {
 			return err

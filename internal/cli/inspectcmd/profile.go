@@ -148,7 +148,7 @@ func runProfileShow(a *command.Invocation, name string) error {
 }
 
 func unknownProfile(name string) error {
-	return apperr.Hintf(apperr.Usagef("there is no profile %q", name), "list the profiles: ace profile list")
+	return apperr.SetHint(apperr.Usagef("there is no profile %q", name), "list the profiles: ace profile list")
 }
 
 // manifestLimit is the maximum size of a manifest file in bytes. The canonical

@@ -103,7 +103,7 @@ func runProfileInstall(a *command.Invocation, name string) error {
 func readManifest(a *command.Invocation, name string) (*profile.Manifest, error) {
 	text, err := a.ReadArg(name, manifestLimit, fault.InvalidArgument)
 	if err != nil {
-		return nil, apperr.Hintf(err, "give a manifest file or the name of an available profile: ace profile list")
+		return nil, apperr.SetHint(err, "give a manifest file or the name of an available profile: ace profile list")
 	}
 	return parseManifest(name, text)
 }
@@ -115,7 +115,7 @@ const maxProfiles = 32
 // conflicts with an enabled one.
 func install(s *config.Settings, known config.Vocabulary, m *profile.Manifest) error {
 	if same, ok := known.Profile(m.ID); ok && same.Digest != m.Digest {
-		return apperr.Hintf(fault.New(fault.InvalidArgument, "another manifest with the ID %s is installed", m.ID), "remove it first: ace profile remove %s", m.ID)
+		return apperr.SetHint(fault.New(fault.InvalidArgument, "another manifest with the ID %s is installed", m.ID), "remove it first: ace profile remove %s", m.ID)
 	}
 	if slices.Contains(s.Profiles, m.ID) {
 		return nil
@@ -163,7 +163,7 @@ func runProfileRemove(ctx context.Context, a *command.Invocation, name string, d
 		return unknownProfile(name)
 	}
 	if m.ID == profile.CoreID {
-		return apperr.Hintf(apperr.Usagef("the profile %q is always enabled and cannot be removed", name), "list the other profiles: ace profile list")
+		return apperr.SetHint(apperr.Usagef("the profile %q is always enabled and cannot be removed", name), "list the other profiles: ace profile list")
 	}
 	if dry {
 		return a.PrintJSON(newProfilePlan(id.Settings, m.ID))
@@ -241,7 +241,7 @@ func runProfileNew(a *command.Invocation, id string) error {
 		if strings.HasPrefix(id, "ace:") {
 			hint = "the namespace ace: is reserved for the specification; choose your own, as in example:note:1"
 		}
-		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitUsage, Code: "", Err: err}, "%s", hint)
+		return apperr.SetHint(&apperr.StatusError{Status: apperr.ExitUsage, Code: "", Err: err}, "%s", hint)
 	}
 	return a.Print(draft)
 }

@@ -45,7 +45,7 @@ func (o *Options) AddTo(f *pflag.FlagSet, audience string) {
 func (o *Options) Check() error {
 	o.Petname, o.DisplayName = userinput.Trim(o.Petname), userinput.Trim(o.DisplayName)
 	if _, err := peers.ParseLink(o.Petname); err == nil {
-		return apperr.Hintf(apperr.Usagef("a link is not a name"), "to use a link, run ace join")
+		return apperr.SetHint(apperr.Usagef("a link is not a name"), "to use a link, run ace join")
 	}
 	return app.AsUsage(o.PairingNames.Check())
 }

@@ -69,15 +69,15 @@ func (o *handlerOptions) check(a *command.Invocation, args []string, dash int) (
 	case len(args) > 0 && dash != 0:
 		err := apperr.Usagef("unexpected argument %q", args[0])
 		if given {
-			return apperr.Hintf(err, "put -- before the command, %s", example)
+			return apperr.SetHint(err, "put -- before the command, %s", example)
 		}
 		return err
 	case len(args) > 0 && !given:
-		return apperr.Hintf(apperr.Usagef("a command was given without --exec"), "%s", example)
+		return apperr.SetHint(apperr.Usagef("a command was given without --exec"), "%s", example)
 	case len(args) == 0 && given:
-		return apperr.Hintf(apperr.Usagef("--exec needs a command"), "%s", example)
+		return apperr.SetHint(apperr.Usagef("--exec needs a command"), "%s", example)
 	case len(args) == 0 && !posts && (o.timeout != defaultExecTimeout || o.concurrency != defaultExecConcurrency || o.attempts != 0):
-		return apperr.Hintf(apperr.Usagef("--exec-timeout, --exec-concurrency and --exec-attempts need --exec or --exec-json, or --webhook"), "%s", example)
+		return apperr.SetHint(apperr.Usagef("--exec-timeout, --exec-concurrency and --exec-attempts need --exec or --exec-json, or --webhook"), "%s", example)
 	case o.timeout <= 0:
 		return apperr.Usagef("--exec-timeout must be greater than 0")
 	case o.attempts < 0:
@@ -181,7 +181,7 @@ func newHandlerFailedEvent(r handler.Result) handlerFailedEvent {
 	return e
 }
 
-var errHandlerFailed = apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.HandlerFailed, Err: errors.New("the handler failed")},
+var errHandlerFailed = apperr.SetHint(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.HandlerFailed, Err: errors.New("the handler failed")},
 	"the message is kept for a retry: ace inbox list --unhandled")
 
 // handle runs the handler queue until ctx is cancelled. It waits for the ready event.

@@ -94,7 +94,7 @@ func (n *notifier) show(ctx context.Context) (shown bool) {
 		}
 		return nil
 	}
-	_, err := n.cursor.Show(ctx, func(notice *news.Notice) error { return notify(n.banners(ctx, notice.News)) })
+	_, err := n.cursor.Show(ctx, func(notice *news.Update) error { return notify(n.banners(ctx, notice.News)) })
 	if err == nil {
 		err = n.showChanges(ctx, notify)
 	}

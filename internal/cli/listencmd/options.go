@@ -63,7 +63,7 @@ func (o *listenOptions) check(a *command.Invocation, args []string, dash int) er
 	if o.forever && errors.As(err, &missing) {
 		// The handler's disk may be mounted later, and the unit does not restart after a
 		// usage error.
-		return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.HandlerFailed, Err: fmt.Errorf("--exec: %w", missing.why)}, "restart the listener when the handler is available")
+		return apperr.SetHint(&apperr.StatusError{Status: apperr.ExitLocal, Code: apperr.HandlerFailed, Err: fmt.Errorf("--exec: %w", missing.why)}, "restart the listener when the handler is available")
 	}
 	return err
 }
@@ -80,7 +80,7 @@ func (o listenOptions) startError(a *command.Invocation, err error) error {
 	if entries, _ := os.ReadDir(a.IdentitiesDir()); len(entries) > 0 {
 		return err
 	}
-	return apperr.Hintf(&apperr.StatusError{Status: apperr.ExitLocal, Code: string(fault.IdentityUnavailable), Err: err},
+	return apperr.SetHint(&apperr.StatusError{Status: apperr.ExitLocal, Code: string(fault.IdentityUnavailable), Err: err},
 		"mount or unlock %s, and a service starts again by itself; if you have no identity yet, run ace init", a.DataDir())
 }
 
@@ -103,7 +103,7 @@ func messageTypes(a *command.Invocation, names []string) (types []string, err er
 	for _, name := range userinput.List(names...) {
 		msg, ok := known.MessageType(name)
 		if !ok {
-			return nil, apperr.Hintf(apperr.Usagef("--types: unknown message type %q", name), "list the profiles and their types: ace profile list")
+			return nil, apperr.SetHint(apperr.Usagef("--types: unknown message type %q", name), "list the profiles and their types: ace profile list")
 		}
 		types = append(types, msg.Type)
 	}

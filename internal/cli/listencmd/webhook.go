@@ -51,7 +51,7 @@ func (o *webhookOptions) check(a *command.Invocation) error {
 	case err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https":
 		return apperr.Usagef("--webhook must be a URL such as http://127.0.0.1:8000/ace or https://agent.example/ace")
 	case u.User != nil:
-		return apperr.Hintf(apperr.Usagef("--webhook must not contain a user name or password, because other programs can read a command line"),
+		return apperr.SetHint(apperr.Usagef("--webhook must not contain a user name or password, because other programs can read a command line"),
 			"let the receiver verify the signature instead")
 	case u.Scheme == "http" && !wire.IsLoopbackName(wire.RelayHost("http://"+u.Host)):
 		a.Warn("messages go to %s unencrypted; use https unless that network is private", termtext.Line(u.Host))
@@ -92,7 +92,7 @@ func (o webhookOptions) open(ctx context.Context, a *command.Invocation, id *app
 	}
 	w, err := handler.NewWebhook(o.url, secret, network.RootCAs)
 	if err != nil {
-		return nil, apperr.Hintf(apperr.Usagef("%s: %v", path, err), "correct the file, or pass --webhook-secret-file with a new path to create another secret")
+		return nil, apperr.SetHint(apperr.Usagef("%s: %v", path, err), "correct the file, or pass --webhook-secret-file with a new path to create another secret")
 	}
 	return w, nil
 }

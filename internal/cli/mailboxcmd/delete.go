@@ -50,7 +50,7 @@ func newTrashDeleteCmd(a *command.Invocation) *cobra.Command {
 			}
 			m, err := findMessage(ctx, s, id, sender)
 			if err != nil {
-				return apperr.Hintf(err, "nothing was deleted; ace search in:all shows the message IDs, and --from PEER selects a sender")
+				return apperr.SetHint(err, "nothing was deleted; ace search in:all shows the message IDs, and --from PEER selects a sender")
 			}
 			if m.Outgoing && m.IsPost() && m.State != core.StatePendingApproval {
 				extra.withdraw = s.Command("room withdraw " + m.PostID[:view.MessageIDShown])

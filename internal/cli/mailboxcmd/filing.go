@@ -96,7 +96,7 @@ func newFilingCmd(a *command.Invocation, to mailbox.Folder, move moveFunc, c *co
 		return a.ForEach(ctx, ids, func(id string) error {
 			m, err := findMessage(ctx, s, id, sender)
 			if err != nil && to == mailbox.Inbox && isFile(id) {
-				return apperr.Hintf(err, "to restore an identity from a backup, run ace identity backup restore %s", view.ShellQuote(id))
+				return apperr.SetHint(err, "to restore an identity from a backup, run ace identity backup restore %s", view.ShellQuote(id))
 			}
 			if err != nil {
 				return err
@@ -123,7 +123,7 @@ func isFile(path string) bool {
 func findMessage(ctx context.Context, s *app.Session, id string, from mailbox.Filter) (mailbox.Message, error) {
 	m, err := s.Mailbox().Find(ctx, id, from)
 	if err != nil {
-		return m, apperr.WithHint(rooms.Of(s).ExplainMissing(ctx, err, id), "ace search in:all shows the message IDs; --from PEER selects a sender")
+		return m, apperr.DefaultHint(rooms.Of(s).ExplainMissing(ctx, err, id), "ace search in:all shows the message IDs; --from PEER selects a sender")
 	}
 	return m, nil
 }

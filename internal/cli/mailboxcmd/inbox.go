@@ -39,7 +39,7 @@ func InboxCmd(openTUI func(context.Context, *command.Invocation) error) func(*co
 		c.AddCommand(newInboxListCmd(a), newInboxPruneCmd(a))
 		a.Leaf(c, 0, 0, []any{inboxList{}, inboxEntry{}}, func(ctx context.Context, _ []string) error {
 			if *tui && o != (inboxOptions{}) {
-				return apperr.Hintf(apperr.Usagef("--tui cannot be used with %s", listFlag(c)), `open ace tui and press \ to filter`)
+				return apperr.SetHint(apperr.Usagef("--tui cannot be used with %s", listFlag(c)), `open ace tui and press \ to filter`)
 			}
 			if *tui {
 				return openTUI(ctx, a)

@@ -72,7 +72,7 @@ func runRead(ctx context.Context, a *command.Invocation, ids []string, o readOpt
 			}
 		}
 		if err != nil {
-			return apperr.WithHint(rooms.Of(s).ExplainMissing(ctx, err, id), "ace search in:all shows the message IDs; --from PEER selects a sender")
+			return apperr.DefaultHint(rooms.Of(s).ExplainMissing(ctx, err, id), "ace search in:all shows the message IDs; --from PEER selects a sender")
 		}
 		var result view.Result = view.NewMessageResult(m)
 		if o.raw {

@@ -58,7 +58,7 @@ func runSearch(ctx context.Context, a *command.Invocation, query string, limit i
 	case limit < 0:
 		return apperr.Usagef("--limit must not be negative")
 	case strings.TrimSpace(query) == "": // an unset variable must not select every message
-		return apperr.Hintf(apperr.Usagef("the query is empty"), "to list every message, run ace search in:all")
+		return apperr.SetHint(apperr.Usagef("the query is empty"), "to list every message, run ace search in:all")
 	}
 	s, err := a.OpenLocal(ctx)
 	if err != nil {

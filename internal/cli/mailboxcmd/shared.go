@@ -49,7 +49,7 @@ func checkAuthor(ctx context.Context, s *app.Session, m core.Message, from mailb
 
 // withIDHint adds the next step to the error of looking up a message ID.
 func withIDHint(err error) error {
-	return apperr.WithHint(err, "ace inbox list --in all shows the message IDs; --from PEER selects a sender")
+	return apperr.DefaultHint(err, "ace inbox list --in all shows the message IDs; --from PEER selects a sender")
 }
 
 func warn(a *command.Invocation, warnings []string) {

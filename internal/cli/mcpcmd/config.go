@@ -216,7 +216,7 @@ func agentFor(a *command.Invocation, client clientconfig.Client, o configOptions
 }
 
 func errTokenHasName() error {
-	return apperr.Hintf(apperr.Usagef("with --http, the token has the agent's name"), "omit --agent, and give it to ace token create")
+	return apperr.SetHint(apperr.Usagef("with --http, the token has the agent's name"), "omit --agent, and give it to ace token create")
 }
 
 // watcherFor returns the command that waits for a client's news. OpenClaw starts a server only

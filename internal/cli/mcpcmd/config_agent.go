@@ -60,7 +60,7 @@ func checkOtherFolders(ctx context.Context, a *command.Invocation, client client
 	if was == "" {
 		setting = "no " + flag
 	}
-	return apperr.Hintf(apperr.Usagef("claude-code has one server for all folders of this repository, and %s is set up for it with %s", others[0], setting),
+	return apperr.SetHint(apperr.Usagef("claude-code has one server for all folders of this repository, and %s is set up for it with %s", others[0], setting),
 		"nothing was changed; use the same setting here, or run ace mcp config claude-code --remove and set up each folder again. Without --agent, each agent has the name of its folder")
 }
 

@@ -62,7 +62,7 @@ func addPassphraseSource(a *command.Invocation, id *app.Identity, l *clientconfi
 	given, configured := a.Options.Passphrase, a.ConfiguredSource(id.Name)
 	switch {
 	case given.FD != nil:
-		return apperr.Hintf(apperr.Usagef("a client cannot pass a file descriptor"), "use --passphrase-file or --passphrase-command, or run ace identity passphrase --keyring")
+		return apperr.SetHint(apperr.Usagef("a client cannot pass a file descriptor"), "use --passphrase-file or --passphrase-command, or run ace identity passphrase --keyring")
 	case given.File != "":
 		path, err := a.Path(given.File)
 		l.Args = append(l.Args, "--passphrase-file", absolute(path))

@@ -21,7 +21,7 @@ func filesFolder(a *command.Invocation, typed string) (string, error) {
 		return "", err
 	}
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
-		return "", apperr.Hintf(apperr.Usagef("--files: %s is not a folder", path), "create the folder first")
+		return "", apperr.SetHint(apperr.Usagef("--files: %s is not a folder", path), "create the folder first")
 	}
 	private := []string{a.DataDir(), a.ConfigDir(), a.Options.ConfigFile, a.Options.Passphrase.File}
 	if id, err := a.CurrentIdentity(); err == nil { // the caller reports a missing identity
@@ -29,7 +29,7 @@ func filesFolder(a *command.Invocation, typed string) (string, error) {
 	}
 	for _, other := range private {
 		if other, err := a.Path(other); err == nil && other != "" && (ownerfile.Contains(path, other) || ownerfile.Contains(other, path)) {
-			return "", apperr.Hintf(apperr.Usagef("--files: %s overlaps with %s, which holds keys or settings", absolute(path), absolute(other)),
+			return "", apperr.SetHint(apperr.Usagef("--files: %s overlaps with %s, which holds keys or settings", absolute(path), absolute(other)),
 				"name a separate folder for the agent")
 		}
 	}

@@ -71,13 +71,13 @@ reads what the listener stores. --timeout limits each call, apart from its wait.
 		}
 		o.Channel = o.Channel || o.ChannelText
 		if o.Channel && c.Flags().Changed("http") {
-			return apperr.Hintf(apperr.Usagef("--channel cannot be combined with --http"), "a channel needs standard input and output; over HTTP, the agent waits with waitSeconds")
+			return apperr.SetHint(apperr.Usagef("--channel cannot be combined with --http"), "a channel needs standard input and output; over HTTP, the agent waits with waitSeconds")
 		}
 		if c.Flags().Changed("http") {
 			return serveHTTP(ctx, a, address, o, httpService{mcp.Path, (*mcp.Server).ServeListener})
 		}
 		if !o.PublicURL.IsZero() {
-			return apperr.Hintf(apperr.Usagef("--public-url needs --http"), "add the address that the proxy connects to, such as --http %s", mcp.DefaultAPIAddress)
+			return apperr.SetHint(apperr.Usagef("--public-url needs --http"), "add the address that the proxy connects to, such as --http %s", mcp.DefaultAPIAddress)
 		}
 		return serveStdio(ctx, a, o)
 	})

@@ -15,7 +15,7 @@ import (
 func serverURL(typed string) (string, error) {
 	address, err := serve.ParseAddress(typed)
 	if err == nil || !strings.Contains(typed, "://") {
-		return address.URL(""), apperr.Hintf(err, "write it as 127.0.0.1:8765, or give the server's --public-url, such as https://ann.example")
+		return address.URL(""), apperr.SetHint(err, "write it as 127.0.0.1:8765, or give the server's --public-url, such as https://ann.example")
 	}
 	public, err := serve.ParsePublicURL(typed)
 	return public.String(), err
@@ -40,7 +40,7 @@ func remoteWatcher(a *command.Invocation, typed string) (*remotenews.Watcher, er
 	case err != nil:
 		return nil, err
 	case url == "":
-		return nil, apperr.Hintf(apperr.Usagef("a hook cannot use a Unix socket"), "use a loopback port, such as 127.0.0.1:8765")
+		return nil, apperr.SetHint(apperr.Usagef("a hook cannot use a Unix socket"), "use a loopback port, such as 127.0.0.1:8765")
 	}
 	network, err := a.Network(a.Context())
 	return remotenews.New(url, secret, network.RootCAs), err

@@ -166,7 +166,7 @@ func runTokenCreate(ctx context.Context, a *command.Invocation, name, agent, onl
 	}
 	if only != "" {
 		if slices.Contains(t.Scopes, token.Connect) || slices.Contains(t.Scopes, token.Admission) {
-			return apperr.Hintf(apperr.Usagef("--only allows only the scopes read and send"), "create a second token for contacts and admission")
+			return apperr.SetHint(apperr.Usagef("--only allows only the scopes read and send"), "create a second token for contacts and admission")
 		}
 		if t.Only, err = resolveConversation(ctx, a, only); err != nil {
 			return err
@@ -182,7 +182,7 @@ func runTokenCreate(ctx context.Context, a *command.Invocation, name, agent, onl
 	}
 	secret, err := a.CreateToken(id, t)
 	if apperr.ExitOf(err) == apperr.ExitUsage {
-		return apperr.Hintf(err, "choose another name, or remove a token with ace token revoke NAME")
+		return apperr.SetHint(err, "choose another name, or remove a token with ace token revoke NAME")
 	}
 	if err != nil {
 		return err
@@ -202,7 +202,7 @@ func resolveConversation(ctx context.Context, a *command.Invocation, typed strin
 	defer s.Close()
 	to, err := peers.Of(s).ResolveRecipient(ctx, typed)
 	if _, agent := peers.SplitRecipient(to); agent != "" {
-		return "", apperr.Hintf(apperr.Usagef("--only takes a room or a peer, not an agent"), "omit +%s", agent)
+		return "", apperr.SetHint(apperr.Usagef("--only takes a room or a peer, not an agent"), "omit +%s", agent)
 	}
 	return to, err
 }
@@ -287,7 +287,7 @@ that the agent has already queued stay in the outbox; see ace outbox list.`,
 		}
 		t, err := a.RevokeToken(id, userinput.Word(args[0]))
 		if err != nil {
-			return apperr.WithHint(err, "see the names with ace token list")
+			return apperr.DefaultHint(err, "see the names with ace token list")
 		}
 		return a.Print(revokedResult{t.Name})
 	})

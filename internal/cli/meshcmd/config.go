@@ -41,7 +41,7 @@ packet in custody.`,
 	}
 	return a.Leaf(c, 0, -1, []any{configResult{}}, func(ctx context.Context, args []string) error {
 		if len(args) > 0 && (args[0] != "set" || len(args) == 1) {
-			return apperr.Hintf(apperr.Usagef("expected set KEY=VALUE, not %.80q", strings.Join(args, " ")), "for example: ace custody config set enabled=true")
+			return apperr.SetHint(apperr.Usagef("expected set KEY=VALUE, not %.80q", strings.Join(args, " ")), "for example: ace custody config set enabled=true")
 		}
 		id, err := a.CurrentIdentity()
 		if err != nil {
@@ -71,7 +71,7 @@ func runSet(ctx context.Context, a *command.Invocation, id *app.Identity, settin
 	// An invalid value that is already in the file must not keep custody on.
 	onlyDisables := len(values) == 1 && values["enabled"] == false
 	if err := after.Check(); err != nil && !onlyDisables {
-		return apperr.Hintf(err, "nothing was changed; ace help config lists the bounds")
+		return apperr.SetHint(err, "nothing was changed; ace help config lists the bounds")
 	}
 	if err := confirmSwitch(ctx, a, id, before.Custody, after.Custody); err != nil {
 		return err
@@ -88,7 +88,7 @@ func runSet(ctx context.Context, a *command.Invocation, id *app.Identity, settin
 	}
 	var err error
 	if r.Reloaded, err = c.Apply(ctx, after.Custody); err != nil {
-		return apperr.WithHint(err, "the configuration was changed; run ace custody erase")
+		return apperr.DefaultHint(err, "the configuration was changed; run ace custody erase")
 	}
 	return a.Print(r)
 }
@@ -121,7 +121,7 @@ func confirmSwitch(ctx context.Context, a *command.Invocation, id *app.Identity,
 func parseSetting(typed string) (key string, value any, err error) {
 	key, text, ok := strings.Cut(typed, "=")
 	if !ok {
-		return "", nil, apperr.Hintf(apperr.Usagef("%.80q is not KEY=VALUE", typed), "for example: ace custody config set enabled=true")
+		return "", nil, apperr.SetHint(apperr.Usagef("%.80q is not KEY=VALUE", typed), "for example: ace custody config set enabled=true")
 	}
 	key = strings.TrimPrefix(userinput.Code(key), "custody.")
 	value, err = config.ParseValue(tomlfile.Key{"custody", key}, text)

@@ -132,7 +132,7 @@ The exit status is 33 if a record is corrupt.`,
 		if err != nil || v.Corrupt == 0 {
 			return err
 		}
-		return apperr.Hintf(fault.New(fault.StorageFailed, "found %s", view.Count(v.Corrupt, "corrupt record")),
+		return apperr.SetHint(fault.New(fault.StorageFailed, "found %s", view.Count(v.Corrupt, "corrupt record")),
 			"the node removes corrupt records when it starts, and their senders retry; ace custody erase removes all records now")
 	})
 }

@@ -58,7 +58,7 @@ func (n names) resolve(flag, typed string) (string, error) {
 	}
 	id, err := userinput.CompleteID(typed, ids)
 	if errors.Is(err, userinput.ErrNoMatch) {
-		return "", apperr.Hintf(apperr.Usagef("%s: no peer matches %.80q", flag, typed), "give a petname, or an ACE ID from ace custody list")
+		return "", apperr.SetHint(apperr.Usagef("%s: no peer matches %.80q", flag, typed), "give a petname, or an ACE ID from ace custody list")
 	}
 	return id, app.AsUsage(err)
 }

@@ -225,7 +225,7 @@ ace custody erase does not remove the exported file.`,
 		}
 		err = ownerfile.Create(out, frame)
 		if errors.Is(err, fs.ErrExist) {
-			return apperr.Hintf(apperr.Usagef("%s already exists", out), "choose another name")
+			return apperr.SetHint(apperr.Usagef("%s already exists", out), "choose another name")
 		}
 		if err != nil {
 			return err

@@ -82,7 +82,7 @@ func (o askOptions) content(ctx context.Context, a *command.Invocation, text []s
 	r = send.Request{Question: true, ThreadID: o.thread, RequestID: o.requestID}
 	switch {
 	case len(o.files) > 1:
-		err = apperr.Hintf(apperr.Usagef("a question takes one --file"), "put the files in a folder and name the folder")
+		err = apperr.SetHint(apperr.Usagef("a question takes one --file"), "put the files in a folder and name the folder")
 	case len(o.files) == 0 && o.name != "":
 		err = apperr.Usagef("--name needs --file")
 	case len(o.files) == 0:
@@ -177,7 +177,7 @@ func printAnswer(ctx context.Context, a *command.Invocation, s *app.Session, cop
 		err = &apperr.StatusError{Status: apperr.ExitDeadline, Code: apperr.CodeDeadline, Err: fmt.Errorf("no answer within %s", a.Options.Timeout)}
 	}
 	if err != nil && ctx.Err() != nil && q.IsOpen() { // a timeout or a signal
-		return apperr.Hintf(err, "%s", noAnswerHint(s, q))
+		return apperr.SetHint(err, "%s", noAnswerHint(s, q))
 	}
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ func runMaintain(ctx context.Context, a *command.Invocation) error {
 	u, err := s.Upkeep(ctx)
 	if err != nil {
 		if errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-			return apperr.Hintf(apperr.ErrDeadline, "finished steps are saved; run ace maintain again for the rest")
+			return apperr.SetHint(apperr.ErrDeadline, "finished steps are saved; run ace maintain again for the rest")
 		}
 		return err
 	}

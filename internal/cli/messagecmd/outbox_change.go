@@ -135,7 +135,7 @@ func runOutboxRetry(ctx context.Context, a *command.Invocation, ids []string, al
 // explainRetryTimeout adds a hint if --timeout cancelled the attempts.
 func explainRetryTimeout(ctx context.Context, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) && errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		return apperr.Hintf(apperr.ErrDeadline, "messages that no relay accepted stay queued: ace outbox list")
+		return apperr.SetHint(apperr.ErrDeadline, "messages that no relay accepted stay queued: ace outbox list")
 	}
 	return err
 }

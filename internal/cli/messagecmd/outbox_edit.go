@@ -22,7 +22,7 @@ import (
 func editHeld(ctx context.Context, a *command.Invocation, s *app.Session, id string) (string, error) {
 	editor, ok := a.Editor()
 	if !ok {
-		return "", apperr.Hintf(apperr.Usagef("cannot open an editor without interactive input"), "give the new text with --text")
+		return "", apperr.SetHint(apperr.Usagef("cannot open an editor without interactive input"), "give the new text with --text")
 	}
 	out, err := send.New(s).Outgoing(ctx, id)
 	if err == nil {
@@ -49,7 +49,7 @@ func editHeld(ctx context.Context, a *command.Invocation, s *app.Session, id str
 	case err != nil:
 		return "", app.AsUsage(err)
 	case strings.TrimSpace(after) == "":
-		return "", apperr.Hintf(apperr.Usagef("the text is empty, so the message still waits"), "to drop it: ace outbox deny %s", out.MessageID)
+		return "", apperr.SetHint(apperr.Usagef("the text is empty, so the message still waits"), "to drop it: ace outbox deny %s", out.MessageID)
 	case after == userinput.Text([]byte(before)): // an editor may only have added a final newline
 		return before, nil
 	default:

@@ -29,7 +29,7 @@ func retryAll(ctx context.Context, a *command.Invocation, s *app.Session) error 
 	batch := &command.Batch{Invocation: a, Worst: apperr.ExitOK}
 	left, err := retryConcurrently(ctx, s, list, func(r retryResult) error { return r.print(batch, r.MessageID) })
 	if err != nil && errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		return apperr.Hintf(apperr.ErrDeadline, "%s did not finish in time; the messages stay queued: ace outbox list", view.Count(left, "attempt"))
+		return apperr.SetHint(apperr.ErrDeadline, "%s did not finish in time; the messages stay queued: ace outbox list", view.Count(left, "attempt"))
 	}
 	endErr := batch.End()
 	return cmp.Or(err, endErr)

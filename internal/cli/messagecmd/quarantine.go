@@ -238,7 +238,7 @@ func quarantined(ctx context.Context, s *app.Session) (all []quarantineDetail, e
 func inQuarantine(ctx context.Context, s *app.Session, typed string) (quarantineDetail, error) {
 	number, err := strconv.ParseInt(userinput.Trim(typed), 10, 64)
 	if err != nil {
-		return quarantineDetail{}, apperr.Hintf(apperr.Usagef("%q is not a number", typed), "use a number from the first column of ace quarantine list")
+		return quarantineDetail{}, apperr.SetHint(apperr.Usagef("%q is not a number", typed), "use a number from the first column of ace quarantine list")
 	}
 	all, err := quarantined(ctx, s)
 	if err != nil {
@@ -249,7 +249,7 @@ func inQuarantine(ctx context.Context, s *app.Session, typed string) (quarantine
 			return q, nil
 		}
 	}
-	return quarantineDetail{}, apperr.Hintf(fault.New(fault.InvalidArgument, "there is no quarantine entry %d", number), "list the entries: ace quarantine list")
+	return quarantineDetail{}, apperr.SetHint(fault.New(fault.InvalidArgument, "there is no quarantine entry %d", number), "list the entries: ace quarantine list")
 }
 
 func runQuarantineList(ctx context.Context, a *command.Invocation, failEmpty bool) error {
@@ -295,10 +295,10 @@ func runQuarantineRelease(ctx context.Context, a *command.Invocation, numbers []
 			return err
 		}
 		if q.Kind == kindReceipt {
-			return apperr.Hintf(fault.New(fault.InvalidArgument, "entry %d was already processed; only its receipt could not be sent", q.Number), "see what happened to it: ace trace %s", view.OrDash(q.MessageID))
+			return apperr.SetHint(fault.New(fault.InvalidArgument, "entry %d was already processed; only its receipt could not be sent", q.Number), "see what happened to it: ace trace %s", view.OrDash(q.MessageID))
 		}
 		if q.Kind != kindMessage {
-			return apperr.Hintf(fault.New(fault.InvalidArgument, "entry %d is a packet that was never decrypted", q.Number), "check it: ace quarantine show %d --jq .packet | ace packet verify -", q.Number)
+			return apperr.SetHint(fault.New(fault.InvalidArgument, "entry %d is a packet that was never decrypted", q.Number), "check it: ace quarantine show %d --jq .packet | ace packet verify -", q.Number)
 		}
 		m, err := s.Endpoint().Release(ctx, q.Number)
 		if err != nil {

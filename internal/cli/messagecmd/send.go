@@ -185,7 +185,7 @@ func (o *sendOptions) request(a *command.Invocation, text []string) (r send.Requ
 	}
 	o.messageType = r.Type
 	if r.Type == file.ID {
-		return r, apperr.Hintf(apperr.Usagef("a file's message needs its content"), "use --file FILE instead of --type")
+		return r, apperr.SetHint(apperr.Usagef("a file's message needs its content"), "use --file FILE instead of --type")
 	}
 	r.Body, err = sendBody(a, text, *o)
 	return r, err
@@ -247,7 +247,7 @@ func sendBody(a *command.Invocation, text []string, o sendOptions) (wire.Value, 
 	case sets || len(text) == 0 && o.messageType != config.ProfileText:
 		return memberBody(a, o)
 	case o.messageType != config.ProfileText:
-		return wire.Value{}, apperr.Hintf(apperr.Usagef("a message of type %s has fields, not TEXT", config.ShortType(o.messageType)), "give each field as --set NAME=VALUE, or the whole body with --body or --body-file")
+		return wire.Value{}, apperr.SetHint(apperr.Usagef("a message of type %s has fields, not TEXT", config.ShortType(o.messageType)), "give each field as --set NAME=VALUE, or the whole body with --body or --body-file")
 	}
 	return a.TextBody(text, o.text)
 }

@@ -95,7 +95,7 @@ func runSendBatch(ctx context.Context, a *command.Invocation, args []string, o s
 		a.Warn("standard output was closed, so nothing after line %d was queued", last)
 	}
 	if err != nil && last > 0 {
-		return apperr.WithHint(err, "nothing after line %d was queued; ace pull or ace listen retries queued messages", last)
+		return apperr.DefaultHint(err, "nothing after line %d was queued; ace pull or ace listen retries queued messages", last)
 	}
 	return input.End(err)
 }
@@ -110,9 +110,9 @@ func (o *sendOptions) checkBatch(args []string) error {
 	case len(args) > 1 || o.body != "" || o.bodyFile != "" || len(o.set)+len(o.setFiles) > 0:
 		return apperr.Usagef("--batch and --lines take the content from their input, so TEXT, --set, --body and --body-file are not allowed")
 	case o.lines && len(args) == 0:
-		return apperr.Hintf(apperr.Usagef("--lines needs a recipient"), "use ace send PEER --lines")
+		return apperr.SetHint(apperr.Usagef("--lines needs a recipient"), "use ace send PEER --lines")
 	case o.lines && !isText(o.messageType):
-		return apperr.Hintf(apperr.Usagef("--lines is for text messages only"), "use --batch for other types")
+		return apperr.SetHint(apperr.Usagef("--lines is for text messages only"), "use --batch for other types")
 	}
 	if err := o.checkCommon(); err != nil {
 		return err
@@ -173,7 +173,7 @@ func (o *sendOptions) parseBatchLine(line []byte, r send.Request) (send.Request,
 	hasText, hasBody := given.Kind() != wire.Null, r.Body.Kind() != wire.Null
 	switch {
 	case r.To == "":
-		return r, apperr.Hintf(apperr.Usagef(`"to" is missing`), `a line looks like {"to":"bob","text":"hello"}`)
+		return r, apperr.SetHint(apperr.Usagef(`"to" is missing`), `a line looks like {"to":"bob","text":"hello"}`)
 	case hasText == hasBody:
 		return r, apperr.Usagef(`give exactly one of "text" and "body"`)
 	case hasText && !isText(r.Type):

@@ -122,9 +122,9 @@ func (o *sendOptions) checkMany(a *command.Invocation, recipients, text []string
 	case o.lines || o.batch != "":
 		return apperr.Usagef("--to and --file cannot be combined with --batch or --lines")
 	case len(recipients) == 0:
-		return apperr.Hintf(apperr.Usagef("the recipient is missing"), "usage: ace send PEER --file FILE [TEXT]")
+		return apperr.SetHint(apperr.Usagef("the recipient is missing"), "usage: ace send PEER --file FILE [TEXT]")
 	case len(text) > 1:
-		return apperr.Hintf(apperr.Usagef("unexpected argument %q", text[1]), "repeat --to for each recipient and --file for each file, and put the text in quotes")
+		return apperr.SetHint(apperr.Usagef("unexpected argument %q", text[1]), "repeat --to for each recipient and --file for each file, and put the text in quotes")
 	case o.name != "" && len(o.files) != 1:
 		return apperr.Usagef("--name needs exactly one --file")
 	case len(o.files) > 0 && (o.given("type") || o.body != "" || o.bodyFile != "" || len(o.set)+len(o.setFiles) > 0):

@@ -35,7 +35,7 @@ func explainMissingFields(err error, r send.Request) error {
 	for _, name := range mismatch.Missing {
 		flags = append(flags, "--set "+termtext.Line(strings.TrimPrefix(mismatch.Path+"."+name, "."))+"=VALUE")
 	}
-	return apperr.Hintf(err, "add %s", strings.Join(flags, " "))
+	return apperr.SetHint(err, "add %s", strings.Join(flags, " "))
 }
 
 // setBody builds a body from --set NAME=VALUE and --set-file NAME=FILE. The schema

@@ -139,7 +139,7 @@ func findThread(ctx context.Context, s *app.Session, typed, with string) (key ma
 	case len(peers) == 0:
 		return key, explainNoThread(fault.New(fault.InvalidArgument, "you have no thread %.80q", typed))
 	case len(peers) > 1:
-		return key, apperr.Hintf(apperr.Usagef("%d peers have a thread %q", len(peers), key.ThreadID), "choose one with --with PEER")
+		return key, apperr.SetHint(apperr.Usagef("%d peers have a thread %q", len(peers), key.ThreadID), "choose one with --with PEER")
 	}
 	key.Peer = peers[0]
 	return key, nil
@@ -149,5 +149,5 @@ func explainNoThread(err error) error {
 	if fault.CodeOf(err) != fault.InvalidArgument {
 		return err
 	}
-	return apperr.Hintf(err, "list your threads: ace thread list")
+	return apperr.SetHint(err, "list your threads: ace thread list")
 }

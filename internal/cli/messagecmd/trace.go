@@ -355,7 +355,7 @@ func runTrace(ctx context.Context, a *command.Invocation, id, from string) error
 	}
 	traces, err := s.Endpoint().Trace(ctx, userinput.MessageID(id), from)
 	if err != nil {
-		return apperr.WithHint(rooms.Of(s).ExplainMissing(ctx, err, id), "find the ID with ace inbox list or ace outbox list; for refused packets, run: ace audit --event 'message.*'")
+		return apperr.DefaultHint(rooms.Of(s).ExplainMissing(ctx, err, id), "find the ID with ace inbox list or ace outbox list; for refused packets, run: ace audit --event 'message.*'")
 	}
 	if withdrawn := rooms.Of(s).WithdrawalOf(ctx, id); withdrawn != "" { // its audit rows remain
 		a.Say("%s", withdrawn)

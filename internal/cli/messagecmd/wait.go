@@ -124,7 +124,7 @@ func whenDeadline(err error, format string, args ...any) error {
 	if !errors.Is(err, apperr.ErrDeadline) {
 		return err
 	}
-	return apperr.WithHint(err, format, args...)
+	return apperr.DefaultHint(err, format, args...)
 }
 
 func runWaitReceipt(ctx context.Context, a *command.Invocation, typed string) error {
@@ -135,7 +135,7 @@ func runWaitReceipt(ctx context.Context, a *command.Invocation, typed string) er
 	defer s.Close()
 	out, err := send.New(s).Outgoing(ctx, typed)
 	if err != nil {
-		return apperr.WithHint(err, "find the ID with ace outbox list")
+		return apperr.DefaultHint(err, "find the ID with ace outbox list")
 	}
 	err = send.New(s).Outcome(ctx, out)
 	if out.SettledAt == 0 {
@@ -183,11 +183,11 @@ func runWaitContact(ctx context.Context, a *command.Invocation, typed string) er
 func contactFailure(ctx context.Context, s *app.Session, before, now core.Contact) error {
 	switch {
 	case now.State == view.StateBlocked:
-		return apperr.Hintf(fault.New(fault.NotPermitted, "you have blocked the peer"), "to undo that: ace contact unblock %s", peers.Of(s).PeerArgument(ctx, now.ACEID))
+		return apperr.SetHint(fault.New(fault.NotPermitted, "you have blocked the peer"), "to undo that: ace contact unblock %s", peers.Of(s).PeerArgument(ctx, now.ACEID))
 	case before.State != string(admission.Pending) || now.State != "":
 		return nil
 	case before.ExpiresAt != 0 && before.ExpiresAt <= s.Now():
-		return apperr.Hintf(fault.New(fault.Expired, "the contact request expired without an answer"), "ask again: ace connect %s", peers.Of(s).PeerArgument(ctx, before.ACEID))
+		return apperr.SetHint(fault.New(fault.Expired, "the contact request expired without an answer"), "ask again: ace connect %s", peers.Of(s).PeerArgument(ctx, before.ACEID))
 	}
 	return peers.Of(s).DeclinedError(ctx, before.ACEID)
 }

@@ -88,7 +88,7 @@ func changeWake(ctx context.Context, a *command.Invocation, gateway string, chan
 	defer cancel()
 	if err := change(ctx, s); err != nil {
 		if apperr.RemoteIs(err, relayapi.NotFound) {
-			return apperr.WithHint(err, "this relay does not offer notifications; use ace listen or ace pull instead")
+			return apperr.DefaultHint(err, "this relay does not offer notifications; use ace listen or ace pull instead")
 		}
 		return err
 	}
@@ -102,7 +102,7 @@ const wakeTokenLimit = 1024
 // users of the machine can read command lines.
 func readWakeToken(a *command.Invocation, file string) (string, error) {
 	if file == "" {
-		return "", apperr.WithHint(apperr.Usagef("the token is missing"), "give --token-file FILE, or --token-file - for standard input")
+		return "", apperr.DefaultHint(apperr.Usagef("the token is missing"), "give --token-file FILE, or --token-file - for standard input")
 	}
 	read := ownerfile.Read
 	if file == "-" {

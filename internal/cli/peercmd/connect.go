@@ -85,7 +85,7 @@ func runConnect(ctx context.Context, a *command.Invocation, typed string, o conn
 // explainUnanswered adds a hint if --timeout expired before the peer answered.
 func explainUnanswered(err error, peer string) error {
 	if errors.Is(err, apperr.ErrDeadline) {
-		return apperr.Hintf(err, "the peer has not answered yet, which it does with ace pull and ace contact accept; wait for the answer with ace wait contact %s", peer)
+		return apperr.SetHint(err, "the peer has not answered yet, which it does with ace pull and ace contact accept; wait for the answer with ace wait contact %s", peer)
 	}
 	return err
 }

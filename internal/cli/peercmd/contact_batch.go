@@ -30,7 +30,7 @@ does not stop the command, and the most severe one sets the exit status.`
   ace contact requests --json | ./policy | ace contact accept --batch -`
 	return a.Variant(c, []string{"batch"}, 0, 0, []any{acceptedLine{}, command.LineError{}}, func(ctx context.Context, _ []string) error {
 		if c.Flags().Changed("name") {
-			return apperr.Hintf(apperr.Usagef("--name cannot be combined with --batch"), `give each line a "name" member`)
+			return apperr.SetHint(apperr.Usagef("--name cannot be combined with --batch"), `give each line a "name" member`)
 		}
 		return runAcceptBatch(ctx, a, file)
 	})

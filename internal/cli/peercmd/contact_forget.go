@@ -109,7 +109,7 @@ func runContactForget(ctx context.Context, a *command.Invocation, typed string, 
 	}
 	abandoned, err := s.Endpoint().Forget(ctx, peer)
 	if errors.Is(err, fault.NotPermitted) && !errors.Is(err, delivery.ErrChangesPolicy) {
-		return apperr.Hintf(err, "unblock the peer first: ace contact unblock %s", peer)
+		return apperr.SetHint(err, "unblock the peer first: ace contact unblock %s", peer)
 	}
 	if err != nil {
 		return err

@@ -107,14 +107,14 @@ func (o inviteOptions) lifetime() (int64, error) {
 
 func (o inviteOptions) checkOutput() error {
 	if o.out == "" {
-		return apperr.Hintf(apperr.Usagef("the output file is missing"), "add -o FILE, or -o - for standard output")
+		return apperr.SetHint(apperr.Usagef("the output file is missing"), "add -o FILE, or -o - for standard output")
 	}
 	if o.out == "-" {
 		return nil
 	}
 	switch _, err := os.Lstat(o.out); {
 	case err == nil:
-		return apperr.Hintf(apperr.Usagef("%s already exists", o.out), "give -o the name of a new file")
+		return apperr.SetHint(apperr.Usagef("%s already exists", o.out), "give -o the name of a new file")
 	case !errors.Is(err, fs.ErrNotExist):
 		return apperr.Usagef("%v", err)
 	}
@@ -156,11 +156,11 @@ func inviteFailed(err error, peer, before string) error {
 	case err == nil:
 		return nil
 	case before == view.StateAdmitted:
-		return apperr.Hintf(unwritten(err), "the peer stays admitted; run the command again to get an invitation")
+		return apperr.SetHint(unwritten(err), "the peer stays admitted; run the command again to get an invitation")
 	case before == view.StateBlocked:
-		return apperr.Hintf(unwritten(err), "the peer is now unblocked and admitted; invite it again, or undo that: ace contact block %s", peer)
+		return apperr.SetHint(unwritten(err), "the peer is now unblocked and admitted; invite it again, or undo that: ace contact block %s", peer)
 	}
-	return apperr.Hintf(unwritten(err), "the peer is now admitted; invite it again, or undo that: ace contact forget %s", peer)
+	return apperr.SetHint(unwritten(err), "the peer is now admitted; invite it again, or undo that: ace contact forget %s", peer)
 }
 
 func runContactInvite(ctx context.Context, a *command.Invocation, typed string, o inviteOptions) error {
@@ -179,7 +179,7 @@ func runContactInvite(ctx context.Context, a *command.Invocation, typed string, 
 		return err
 	}
 	if err := tryOutput(a, o.out); err != nil {
-		return apperr.Hintf(unwritten(err), "nothing was changed; give -o a writable location")
+		return apperr.SetHint(unwritten(err), "nothing was changed; give -o a writable location")
 	}
 	return a.WithPeer(ctx, a.OpenOnline, (*peers.Service).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		if err := peers.Of(s).LeaveLinkToOwner(ctx, peer); err != nil {
@@ -196,7 +196,7 @@ func runContactInvite(ctx context.Context, a *command.Invocation, typed string, 
 		}
 		made, err := s.Endpoint().Invite(ctx, peer, core.InviteOptions{Agent: agent, Lifetime: lifetime})
 		if errors.Is(err, fault.UnknownPeer) {
-			return apperr.Hintf(err, "a peer at another relay cannot be found by its ID. Make a link instead with ace pair NAME, give the peer's handle, or pass --agent with the file that the peer writes with ace identity export --public --descriptor")
+			return apperr.SetHint(err, "a peer at another relay cannot be found by its ID. Make a link instead with ace pair NAME, give the peer's handle, or pass --agent with the file that the peer writes with ace identity export --public --descriptor")
 		}
 		if err != nil {
 			return err
@@ -267,7 +267,7 @@ func runContactImport(ctx context.Context, a *command.Invocation, file, name str
 		return err
 	}
 	if _, err := peers.ParseLink(string(text)); err == nil {
-		return apperr.Hintf(apperr.Usagef("that is a link, not an invitation"), "use it with ace join")
+		return apperr.SetHint(apperr.Usagef("that is a link, not an invitation"), "use it with ace join")
 	}
 	open := a.OpenLocal
 	if connect {

@@ -134,7 +134,7 @@ func runContactShow(ctx context.Context, a *command.Invocation, typed string) er
 	return a.WithPeer(ctx, a.OpenLocal, (*peers.Service).ResolveRequester, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		known, err := s.Endpoint().KnownPeer(ctx, peer)
 		if err != nil {
-			return apperr.Hintf(err, "fetch the peer's documents: ace lookup %s", peer)
+			return apperr.SetHint(err, "fetch the peer's documents: ace lookup %s", peer)
 		}
 		return a.Print(newKnownResult(known, a.Now()))
 	})
@@ -158,7 +158,7 @@ func runContactName(ctx context.Context, a *command.Invocation, typed, name stri
 	return a.WithPeer(ctx, a.OpenLocal, (*peers.Service).ResolveOther, typed, func(ctx context.Context, s *app.Session, peer string) error {
 		if err := peers.Of(s).SetPetname(ctx, peer, name); err != nil {
 			if fault.CodeOf(err) == fault.InvalidArgument {
-				return apperr.WithHint(err, "choose another name; ace contact list shows the names in use")
+				return apperr.DefaultHint(err, "choose another name; ace contact list shows the names in use")
 			}
 			return err
 		}

@@ -188,7 +188,7 @@ func (o findOptions) failed(ctx context.Context, err error, cursor *string) erro
 	if errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
 		err = fault.New(fault.RelayUnavailable, "timed out (see --timeout)")
 	}
-	return apperr.WithHint(err, "continue the search with --cursor %s", termtext.Line(*cursor))
+	return apperr.DefaultHint(err, "continue the search with --cursor %s", termtext.Line(*cursor))
 }
 
 // endFind ends a search whose pages have been printed.

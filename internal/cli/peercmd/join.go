@@ -67,7 +67,7 @@ func runJoin(ctx context.Context, a *command.Invocation, args []string, o joinOp
 	case noLink && codeErr == nil:
 		return joinRelay(ctx, a, codes[0], o)
 	case noLink && !errors.Is(codeErr, app.ErrNoCode):
-		return apperr.Hintf(apperr.Usagef("%v", codeErr), "copy the whole code that ace relay invite printed")
+		return apperr.SetHint(apperr.Usagef("%v", codeErr), "copy the whole code that ace relay invite printed")
 	case err != nil:
 		return err
 	case codeErr == nil && link.Code.Relay() == "" && a.Options.RegistrationCode.Relay() == "":
@@ -125,7 +125,7 @@ func readLinkText(ctx context.Context, a *command.Invocation, args []string) (st
 		text, err := a.ReadArg("-", pairing.MaxTextBytes, fault.InvalidArgument)
 		return string(text), err
 	case a.Flags.NoInput || !a.IO.ErrTTY:
-		return "", apperr.Hintf(apperr.Usagef("the link is missing"), "pass it as an argument or on standard input")
+		return "", apperr.SetHint(apperr.Usagef("the link is missing"), "pass it as an argument or on standard input")
 	}
 	return a.AskPasted(ctx, "Paste the link (it is not shown) and press Enter", pairing.MaxTextBytes, func(text string) bool {
 		_, linkErr := pairing.Parse(text)

@@ -32,7 +32,7 @@ func finishRoomJoin(ctx context.Context, a *command.Invocation, s *app.Session, 
 				p = now
 			}
 			progress := peers.Of(s).ProgressOf(ctx, p)
-			return apperr.Hintf(context.Cause(waiting), "%s; %s", progress.State, progress.Next)
+			return apperr.SetHint(context.Cause(waiting), "%s; %s", progress.State, progress.Next)
 		} else if err != nil {
 			return err
 		}

@@ -40,7 +40,7 @@ file with ace identity export --public --descriptor.`,
 		case from != "":
 			return runLookupFile(ctx, a, from)
 		case len(args) == 0:
-			return apperr.WithHint(apperr.Usagef("ace lookup needs PEER or --from FILE"), "for example: ace lookup @bob@relay.example")
+			return apperr.DefaultHint(apperr.Usagef("ace lookup needs PEER or --from FILE"), "for example: ace lookup @bob@relay.example")
 		}
 		return runLookup(ctx, a, args)
 	})

@@ -194,7 +194,7 @@ func awaitPairing(ctx context.Context, a *command.Invocation, s *app.Session, p 
 	done, err := peers.Of(s).AwaitPairing(waiting, p.ID, func(p core.Pairing) error { return links.Decide(waiting, a, s, p) })
 	if waiting.Err() != nil && done.Unfinished() {
 		done.Confirm = p.Confirm
-		return done, apperr.Hintf(cmp.Or(context.Cause(waiting), err), "the pairing stays open; later, %s", howToFinish(s, done))
+		return done, apperr.SetHint(cmp.Or(context.Cause(waiting), err), "the pairing stays open; later, %s", howToFinish(s, done))
 	}
 	return done, err
 }

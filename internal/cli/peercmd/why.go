@@ -285,7 +285,7 @@ func resolveOnePeer(s *peers.Service, ctx context.Context, typed string) (string
 		return peer, nil
 	}
 	if room, found, _ := s.Rooms().Find(ctx, userinput.Trim(typed)); found { // the first error stands otherwise
-		return "", apperr.Hintf(fault.New(fault.CodeOf(err), "%s is a room, and ace why explains one peer", room.Name),
+		return "", apperr.SetHint(fault.New(fault.CodeOf(err), "%s is a room, and ace why explains one peer", room.Name),
 			"list its members: %s; then ask about one: %s", s.Command("room show "+room.Name), s.Command("why "+room.Name+"/NAME"))
 	}
 	return "", err

@@ -83,7 +83,7 @@ func (t *adminTarget) db() string { return filepath.Join(t.data, "relay.db") }
 // it.
 func (t *adminTarget) needStore() error {
 	if _, err := os.Stat(t.db()); err != nil {
-		return apperr.Hintf(fault.New(fault.StorageFailed, "no relay is running, and there is no store at %s", t.db()), "pass the relay's data folder with --data")
+		return apperr.SetHint(fault.New(fault.StorageFailed, "no relay is running, and there is no store at %s", t.db()), "pass the relay's data folder with --data")
 	}
 	return nil
 }
@@ -103,24 +103,24 @@ func (t *adminTarget) hint(a *command.Invocation, err error) error {
 	unavailable := fault.CodeOf(err) == fault.RelayUnavailable
 	switch {
 	case errors.Is(err, relayadmin.ErrStarting):
-		return apperr.WithHint(err, "start the database server or correct database.url; the relay keeps trying, so run this command again then")
+		return apperr.DefaultHint(err, "start the database server or correct database.url; the relay keeps trying, so run this command again then")
 	case errors.Is(err, relayadmin.ErrOutdated) && t.service.isSystem():
-		return apperr.WithHint(err, "restart the relay, so that it runs the installed version: systemctl restart ace-relay")
+		return apperr.DefaultHint(err, "restart the relay, so that it runs the installed version: systemctl restart ace-relay")
 	case errors.Is(err, relayadmin.ErrOutdated) && t.service != nil:
-		return apperr.WithHint(err, "restart the relay, so that it runs the installed version: ace service renew")
+		return apperr.DefaultHint(err, "restart the relay, so that it runs the installed version: ace service renew")
 	case errors.Is(err, relayadmin.ErrOutdated):
-		return apperr.WithHint(err, "restart the relay, so that it runs the installed version")
+		return apperr.DefaultHint(err, "restart the relay, so that it runs the installed version")
 	case unavailable && errors.Is(err, fs.ErrPermission):
-		return apperr.WithHint(err, "only root and the relay's user can administer it; run this command with sudo")
+		return apperr.DefaultHint(err, "only root and the relay's user can administer it; run this command with sudo")
 	case isStopped(err) && t.service.isSystem():
-		return apperr.WithHint(err, "start it with systemctl start ace-relay; journalctl -u ace-relay shows why it is not running")
+		return apperr.DefaultHint(err, "start it with systemctl start ace-relay; journalctl -u ace-relay shows why it is not running")
 	case isStopped(err):
 		if advice := t.startAdvice(a); advice != "" {
-			return apperr.WithHint(err, "%s", advice)
+			return apperr.DefaultHint(err, "%s", advice)
 		}
-		return apperr.WithHint(err, "start one with ace relay serve, or select a running one with --data DIR or --admin-socket PATH; the systemd unit uses --data /var/lib/ace-relay")
+		return apperr.DefaultHint(err, "start one with ace relay serve, or select a running one with --data DIR or --admin-socket PATH; the systemd unit uses --data /var/lib/ace-relay")
 	case fault.CodeOf(err) == fault.StorageFailed:
-		return apperr.WithHint(err, "read the relay's log, and check its disk or its database server")
+		return apperr.DefaultHint(err, "read the relay's log, and check its disk or its database server")
 	}
 	return err
 }
@@ -233,7 +233,7 @@ and acknowledge.`,
 		}
 		s, err := r.Status(ctx)
 		if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return apperr.Hintf(fault.New(fault.RelayUnavailable, "the relay is running, but does not answer"),
+			return apperr.SetHint(fault.New(fault.RelayUnavailable, "the relay is running, but does not answer"),
 				"check the relay's log and disk; killing the process loses no accepted packet")
 		}
 		if err != nil {
@@ -245,7 +245,7 @@ and acknowledge.`,
 		if err := a.Print(relayStatus(s)); err != nil || s.Store == relayadmin.StoreOK {
 			return err
 		}
-		return apperr.Hintf(fault.New(fault.StorageFailed, "the relay's store is not accepting writes: %s", s.Store),
+		return apperr.SetHint(fault.New(fault.StorageFailed, "the relay's store is not accepting writes: %s", s.Store),
 			"check the relay's log, and that its disk or database works and has free space")
 	})
 }

@@ -21,7 +21,7 @@ func socketPath(data, socket string) (string, error) {
 		socket = filepath.Join(data, adminSocket)
 	}
 	if err := relayadmin.CheckPath(socket); err != nil {
-		return "", apperr.Hintf(apperr.Usagef("%v", err), "--admin-socket PATH sets a shorter path; use a folder that only you can access")
+		return "", apperr.SetHint(apperr.Usagef("%v", err), "--admin-socket PATH sets a shorter path; use a folder that only you can access")
 	}
 	return socket, nil
 }

@@ -77,7 +77,7 @@ show, and then register with ace publish.`,
 		return a.ForEach(ctx, args, func(typed string) error {
 			aceID, err := userinput.ACEID("the identity", typed)
 			if err != nil {
-				return apperr.WithHint(err, "ask its owner for the full ACE ID, which ace identity show prints")
+				return apperr.DefaultHint(err, "ask its owner for the full ACE ID, which ace identity show prints")
 			}
 			if err := r.Allow(ctx, aceID, o.note); err != nil {
 				return err
@@ -122,7 +122,7 @@ suspend and ace relay id purge.`,
 				err = r.Disallow(ctx, aceID)
 			}
 			if fault.CodeOf(err) == fault.UnknownPeer {
-				return apperr.Hintf(err, "ace relay allow --list shows them")
+				return apperr.SetHint(err, "ace relay allow --list shows them")
 			}
 			if err != nil {
 				return err

@@ -97,7 +97,7 @@ func backupPath(a *command.Invocation, out string, keep *int) (string, error) {
 	case keep != nil && (*keep < 1 || out == standardStream):
 		return "", apperr.Usagef("--keep needs a number from 1 and a folder in -o")
 	case out == standardStream && (a.IO.OutTTY || a.Flags.JSON):
-		return "", apperr.Hintf(apperr.Usagef("-o - writes a binary file, so it works neither with a terminal nor with --json"), "redirect standard output, or pass -o FILE")
+		return "", apperr.SetHint(apperr.Usagef("-o - writes a binary file, so it works neither with a terminal nor with --json"), "redirect standard output, or pass -o FILE")
 	case out == standardStream:
 		return out, nil
 	}
@@ -114,13 +114,13 @@ func backupPath(a *command.Invocation, out string, keep *int) (string, error) {
 	if info, err := os.Lstat(path); err == nil {
 		exists := fault.New(fault.StorageFailed, "%s already exists", path)
 		if info.IsDir() {
-			return "", apperr.Hintf(exists, "name a new file in that folder, or add --keep N to have it named by the time")
+			return "", apperr.SetHint(exists, "name a new file in that folder, or add --keep N to have it named by the time")
 		}
-		return "", apperr.Hintf(exists, "choose a new file name for the backup")
+		return "", apperr.SetHint(exists, "choose a new file name for the backup")
 	}
 	const write = 2 // W_OK of access(2)
 	if err := syscall.Access(filepath.Dir(path), write); err != nil {
-		return "", apperr.Hintf(fault.Wrapf(fault.StorageFailed, err, "cannot write to %s", filepath.Dir(path)), "choose a folder that exists and that you can write to")
+		return "", apperr.SetHint(fault.Wrapf(fault.StorageFailed, err, "cannot write to %s", filepath.Dir(path)), "choose a folder that exists and that you can write to")
 	}
 	return path, nil
 }
@@ -217,7 +217,7 @@ func backupRunning(ctx context.Context, a *command.Invocation, r *relayadmin.Cli
 			b, err = backupOutdated(ctx, r, w)
 			b.Path = path
 		}
-		return apperr.WithHint(err, "read the relay's log, and check the free space for its data and for the backup")
+		return apperr.DefaultHint(err, "read the relay's log, and check the free space for its data and for the backup")
 	})
 	if err == nil && b.Whole && !outdated {
 		if err := r.RecordBackup(ctx); err != nil {

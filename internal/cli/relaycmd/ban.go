@@ -79,7 +79,7 @@ func newRelayUnbanCmd(a *command.Invocation) *cobra.Command {
 			}
 			err = r.Unban(ctx, network)
 			if fault.CodeOf(err) == fault.UnknownPeer {
-				return apperr.Hintf(err, "name the network as ace relay ban --list shows it")
+				return apperr.SetHint(err, "name the network as ace relay ban --list shows it")
 			}
 			if err != nil {
 				return err

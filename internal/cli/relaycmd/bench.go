@@ -149,13 +149,13 @@ func (o *relayBench) run(ctx context.Context, do func(ctx context.Context, own b
 	if err := do(ctx, own, l); err != nil {
 		return err
 	}
-	return apperr.Hintf(context.Cause(ctx), "the printed results cover only the time before the interruption")
+	return apperr.SetHint(context.Cause(ctx), "the printed results cover only the time before the interruption")
 }
 
 // checkURL refuses a remote relay unless --my-relay is set.
 func (o *relayBench) checkURL() error {
 	if o.app.Options.Relay != "" {
-		return apperr.Hintf(apperr.Usagef("ace relay bench does not use --relay"), "pass --url URL, or omit both to use a temporary relay")
+		return apperr.SetHint(apperr.Usagef("ace relay bench does not use --relay"), "pass --url URL, or omit both to use a temporary relay")
 	}
 	if o.url == "" {
 		if o.pid != 0 || o.mine {
@@ -176,7 +176,7 @@ func (o *relayBench) checkURL() error {
 		return apperr.Usagef("--url: %v", err)
 	}
 	if !o.mine && !wire.IsLoopbackName(u.Hostname()) {
-		return apperr.Hintf(apperr.Usagef("%s is not on this machine, and a benchmark fills the relay's queues", relay), "if you operate that relay, add --my-relay")
+		return apperr.SetHint(apperr.Usagef("%s is not on this machine, and a benchmark fills the relay's queues", relay), "if you operate that relay, add --my-relay")
 	}
 	return nil
 }

@@ -102,7 +102,7 @@ func relayProblems(problems []relayconf.Problem) error {
 	for _, p := range problems {
 		all = append(all, p.String())
 	}
-	return apperr.Hintf(apperr.Usagef("%s", strings.Join(all, "; ")), "ace relay check-config lists each problem on its own line")
+	return apperr.SetHint(apperr.Usagef("%s", strings.Join(all, "; ")), "ace relay check-config lists each problem on its own line")
 }
 
 // relayConfig converts the settings to the configuration of the server.

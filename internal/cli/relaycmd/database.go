@@ -56,14 +56,14 @@ func (t *adminTarget) openDatabase(ctx context.Context, a *command.Invocation, d
 	}
 	err = hintDatabase(errors.Join(do(db), db.Close()), t.data)
 	if fault.CodeOf(err) == fault.StorageFailed {
-		err = apperr.WithHint(err, "check that database.url names the right database and that its server runs")
+		err = apperr.DefaultHint(err, "check that database.url names the right database and that its server runs")
 	}
 	return true, err
 }
 
 // errNoDatabase is the error of a command that works only with PostgreSQL.
 func errNoDatabase(what string) error {
-	return apperr.Hintf(apperr.Usagef("%s needs a PostgreSQL database", what), "set ACE_RELAY_DATABASE_URL, or database.url in the --config file")
+	return apperr.SetHint(apperr.Usagef("%s needs a PostgreSQL database", what), "set ACE_RELAY_DATABASE_URL, or database.url in the --config file")
 }
 
 // hintDatabase adds the next step to an error of a PostgreSQL store, or of a store
@@ -71,14 +71,14 @@ func errNoDatabase(what string) error {
 func hintDatabase(err error, data string) error {
 	switch {
 	case errors.Is(err, relaysvc.ErrNotMigrated):
-		return apperr.Hintf(err, "move it with ace relay migrate --data %s; or unset database.url to use it; or choose another --data folder", view.ShellQuote(data))
+		return apperr.SetHint(err, "move it with ace relay migrate --data %s; or unset database.url to use it; or choose another --data folder", view.ShellQuote(data))
 	case errors.Is(err, relaydb.ErrMoved):
-		return apperr.Hintf(err, "set ACE_RELAY_DATABASE_URL or database.url; if the migration was interrupted, run ace relay migrate again")
+		return apperr.SetHint(err, "set ACE_RELAY_DATABASE_URL or database.url; if the migration was interrupted, run ace relay migrate again")
 	case errors.Is(err, relaysvc.ErrDatabase) && errors.Is(err, relaydb.ErrLost):
-		return apperr.Hintf(err, "check that database.url names the right database; or restore a backup: ace relay restore FILE --data %s; "+
+		return apperr.SetHint(err, "check that database.url names the right database; or restore a backup: ace relay restore FILE --data %s; "+
 			"or accept the data that it holds: ace relay restore --adopt --data %[1]s; or start over and release all handles: ace relay reset --data %[1]s", view.ShellQuote(data))
 	case errors.Is(err, relaysvc.ErrDatabase):
-		return apperr.Hintf(err, "correct the server or database.url (ACE_RELAY_DATABASE_URL), then try again")
+		return apperr.SetHint(err, "correct the server or database.url (ACE_RELAY_DATABASE_URL), then try again")
 	}
 	return err
 }
@@ -90,7 +90,7 @@ func (t *adminTarget) restoreDatabase(ctx context.Context, a *command.Invocation
 		return hintInstances(err)
 	}
 	if used && !q.force && !q.adopt {
-		return apperr.Hintf(fault.New(fault.StorageFailed, "%s already holds a relay's store", db.Name()), "--force deletes that data; save it first with ace relay backup")
+		return apperr.SetHint(fault.New(fault.StorageFailed, "%s already holds a relay's store", db.Name()), "--force deletes that data; save it first with ace relay backup")
 	}
 	var report relaydb.Report
 	action, target := "restore", q.name
@@ -146,7 +146,7 @@ func (t *adminTarget) resetDatabase(ctx context.Context, a *command.Invocation, 
 	case err != nil:
 		return hintInstances(err)
 	case used:
-		return apperr.Hintf(apperr.Usagef("ace relay reset does not empty a PostgreSQL database"), "to start over, set database.url to a new, empty database and run this command again")
+		return apperr.SetHint(apperr.Usagef("ace relay reset does not empty a PostgreSQL database"), "to start over, set database.url to a new, empty database and run this command again")
 	case dry:
 		return a.PrintJSON(relayPlan{Action: "reset", Target: db.Name()})
 	}
@@ -170,5 +170,5 @@ func hintInstances(err error) error {
 	if fault.CodeOf(err) != fault.LockBusy {
 		return err
 	}
-	return apperr.Hintf(err, "stop each relay with ace relay drain; an instance that was killed counts as running for 5 s")
+	return apperr.SetHint(err, "stop each relay with ace relay drain; an instance that was killed counts as running for 5 s")
 }

@@ -215,7 +215,7 @@ func (d *devRun) listen() (err error) {
 	}
 	d.ready.URL, err = d.url()
 	if err == nil && d.config.TLSCert != "" && !strings.HasPrefix(d.ready.URL, "https://") {
-		err = apperr.Hintf(apperr.Usagef("--tls-cert needs an https URL, but the relay's URL is %s", d.ready.URL), "pass the certificate's host name as --public-url https://NAME")
+		err = apperr.SetHint(apperr.Usagef("--tls-cert needs an https URL, but the relay's URL is %s", d.ready.URL), "pass the certificate's host name as --public-url https://NAME")
 	}
 	if err != nil {
 		d.ln.Close()
@@ -231,7 +231,7 @@ func (d *devRun) url() (string, error) {
 	switch {
 	case err == nil:
 	case !d.o.open:
-		return "", apperr.Hintf(apperr.Usagef("--listen: %v", err), "--open allows connections from other machines")
+		return "", apperr.SetHint(apperr.Usagef("--listen: %v", err), "--open allows connections from other machines")
 	case d.config.PublicURL != "":
 	default:
 		if url, err = unspecifiedURL(d.ln.Addr()); err != nil {
@@ -249,7 +249,7 @@ func (d *devRun) url() (string, error) {
 func unspecifiedURL(addr net.Addr) (string, error) {
 	at, err := netip.ParseAddrPort(addr.String())
 	if err != nil || !at.Addr().IsUnspecified() {
-		return "", apperr.Hintf(apperr.Usagef("--listen: %s is not a loopback address, so the relay needs an https URL", addr), "add --public-url https://HOST")
+		return "", apperr.SetHint(apperr.Usagef("--listen: %s is not a loopback address, so the relay needs an https URL", addr), "add --public-url https://HOST")
 	}
 	return relaysvc.LoopbackURL(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: int(at.Port())})
 }
@@ -323,7 +323,7 @@ func (d *devRun) moveOperations(server *relaysvc.Server) error {
 	}
 	if _, err := relaysvc.LoopbackURL(ln.Addr()); err != nil && !d.o.open {
 		ln.Close()
-		return apperr.Hintf(apperr.Usagef("--ops-listen: %v", err), "--open allows connections from other machines")
+		return apperr.SetHint(apperr.Usagef("--ops-listen: %v", err), "--open allows connections from other machines")
 	}
 	server.MoveOperations(ln)
 	return nil

@@ -67,9 +67,9 @@ func setChaos(c *relaysvc.Chaos, key, value string) (err error) {
 		unknown := apperr.Usagef("--chaos: unknown fault %q", key)
 		keys := []string{"drop", "dup", "error", "delay", "seed"}
 		if near := config.Nearest(key, keys); near != "" {
-			return apperr.Hintf(unknown, "did you mean %s?", near)
+			return apperr.SetHint(unknown, "did you mean %s?", near)
 		}
-		return apperr.Hintf(unknown, "use one of %s", strings.Join(keys, ", "))
+		return apperr.SetHint(unknown, "use one of %s", strings.Join(keys, ", "))
 	}
 	if err != nil {
 		return apperr.Usagef("--chaos: %s: %v", key, err)

@@ -27,13 +27,13 @@ func (o *devOptions) takeCommand(args []string, dash int) error {
 	case len(args) > 0 && dash != 0:
 		err := apperr.Usagef("unexpected argument %q", args[0])
 		if o.exec {
-			return apperr.Hintf(err, "put -- before the command; %s", example)
+			return apperr.SetHint(err, "put -- before the command; %s", example)
 		}
 		return err
 	case len(args) > 0 && !o.exec:
-		return apperr.Hintf(apperr.Usagef("cannot run a command without --exec"), "%s", example)
+		return apperr.SetHint(apperr.Usagef("cannot run a command without --exec"), "%s", example)
 	case len(args) == 0 && o.exec:
-		return apperr.Hintf(apperr.Usagef("--exec needs a command"), "%s", example)
+		return apperr.SetHint(apperr.Usagef("--exec needs a command"), "%s", example)
 	case len(args) == 0:
 		return nil
 	}

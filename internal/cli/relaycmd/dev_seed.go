@@ -22,7 +22,7 @@ func (d *devRun) seed(ctx context.Context, server *relaysvc.Server) error {
 	}
 	seeded, err := server.Seed(ctx, bytes.NewReader(documents))
 	if err != nil {
-		return apperr.Hintf(fault.Wrapf(fault.CodeOf(err), err, "--seed"), "the relay did not start; remove that line or fetch the document again")
+		return apperr.SetHint(fault.Wrapf(fault.CodeOf(err), err, "--seed"), "the relay did not start; remove that line or fetch the document again")
 	}
 	if seeded.Elsewhere > 0 {
 		d.Warn("--seed: %d of %s name a relay other than %s; peers will use that relay instead",

@@ -66,7 +66,7 @@ its identity permanently and cannot be reserved.`,
 			}
 			err = r.Reserve(ctx, handle)
 			if fault.CodeOf(err) == relayapi.HandleTaken {
-				return apperr.Hintf(err, "ace relay handle list shows its owner; ace relay id suspend hides that identity")
+				return apperr.SetHint(err, "ace relay handle list shows its owner; ace relay id suspend hides that identity")
 			}
 			if err != nil {
 				return err
@@ -86,7 +86,7 @@ func newRelayHandleReleaseCmd(a *command.Invocation) *cobra.Command {
 			}
 			err = r.Release(ctx, handle)
 			if fault.CodeOf(err) == fault.UnknownPeer {
-				return apperr.Hintf(err, "ace relay handle list shows the reserved handles; a bound handle cannot be released")
+				return apperr.SetHint(err, "ace relay handle list shows the reserved handles; a bound handle cannot be released")
 			}
 			if err != nil {
 				return err

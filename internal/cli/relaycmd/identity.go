@@ -31,7 +31,7 @@ func identityLeaf(a *command.Invocation, c *cobra.Command, answers []any, do fun
 			err = do(ctx, r, aceID)
 		}
 		if fault.CodeOf(err) == fault.UnknownPeer {
-			err = apperr.WithHint(err, "ace relay id list shows the known identities")
+			err = apperr.DefaultHint(err, "ace relay id list shows the known identities")
 		}
 		return err
 	})

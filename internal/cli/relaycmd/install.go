@@ -83,7 +83,7 @@ func ownData(a *command.Invocation, t adminTarget) (string, error) {
 		return "", err
 	}
 	if t.service.isSystem() {
-		return "", apperr.Hintf(apperr.Usagef("this relay is a system service, defined in %s", t.service.File),
+		return "", apperr.SetHint(apperr.Usagef("this relay is a system service, defined in %s", t.service.File),
 			"manage it with systemctl, or select another relay with --data DIR")
 	}
 	return filepath.Abs(t.data)
@@ -91,7 +91,7 @@ func ownData(a *command.Invocation, t adminTarget) (string, error) {
 
 func runRelayInstall(ctx context.Context, a *command.Invocation, data string, l launch) error {
 	if len(l.Secrets) > 0 {
-		return apperr.Hintf(apperr.Usagef("a service cannot keep the secret in %s", strings.Join(l.Secrets, " and ")),
+		return apperr.SetHint(apperr.Usagef("a service cannot keep the secret in %s", strings.Join(l.Secrets, " and ")),
 			"move it into a configuration file, unset the variable, and pass --config FILE with the relay's other flags")
 	}
 	loaded, problems := l.settings(data)
@@ -99,7 +99,7 @@ func runRelayInstall(ctx context.Context, a *command.Invocation, data string, l 
 		problems, _ = checkRelayFiles(a, loaded)
 	}
 	if err := relayProblems(problems); err != nil {
-		return apperr.Hintf(err, "pass all the flags that ace relay serve needs, as in: ace relay install --self-signed HOST --registration closed")
+		return apperr.SetHint(err, "pass all the flags that ace relay serve needs, as in: ace relay install --self-signed HOST --registration closed")
 	}
 	socket, err := socketPath(data, loaded.AdminSocket)
 	if err != nil {
@@ -142,7 +142,7 @@ func runRelayInstall(ctx context.Context, a *command.Invocation, data string, l 
 		if state, _ := s.State(ctx); state.Phase == service.Running || storeHeld(data, a.Now()) != nil {
 			after = "the relay runs with its previous settings"
 		}
-		return apperr.Hintf(err, "%s; %s", apperr.NewReport(err, "").Hint, after)
+		return apperr.SetHint(err, "%s; %s", apperr.NewReport(err, "").Hint, after)
 	}
 	if previousURL != "" && previousURL != loaded.PublicURL {
 		admin := relayadmin.NewClient(socket)

@@ -123,7 +123,7 @@ invite --people printed withdraws all unused places of that code.`,
 	return adminLeaf(a, c, 1, -1, []any{relayDone{}}, func(ctx context.Context, r *relayadmin.Client, args []string) error {
 		// Errors name their argument, so refuse a pasted code first.
 		if slices.ContainsFunc(args, func(arg string) bool { return strings.Trim(userinput.Word(arg), "0123456789abcdef") != "" }) {
-			return apperr.Hintf(apperr.Usagef("an invitation's ID consists of hex digits; it is not the code"), "ace relay invite --list shows the IDs")
+			return apperr.SetHint(apperr.Usagef("an invitation's ID consists of hex digits; it is not the code"), "ace relay invite --list shows the IDs")
 		}
 		all, err := r.Invitations(ctx)
 		if err != nil {
@@ -133,7 +133,7 @@ invite --people printed withdraws all unused places of that code.`,
 			start := userinput.Word(typed)
 			n := slices.IndexFunc(all, func(i relayadmin.Invitation) bool { return strings.HasPrefix(i.ID, start) })
 			if n < 0 || len(start) < shortInvitation {
-				return apperr.Hintf(fault.New(fault.UnknownPeer, "no invitation has the ID %.80q", start), "ace relay invite --list shows the IDs")
+				return apperr.SetHint(fault.New(fault.UnknownPeer, "no invitation has the ID %.80q", start), "ace relay invite --list shows the IDs")
 			}
 			for i, place := range all {
 				if i != n && (place.UsedBy != nil || !all[n].Covers(place)) {

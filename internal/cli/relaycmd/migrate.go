@@ -60,7 +60,7 @@ func runRelayMigrate(ctx context.Context, a *command.Invocation, t *adminTarget,
 		}
 	})
 	if errors.Is(err, fs.ErrExist) {
-		return apperr.Hintf(err, "set database.url to an empty database")
+		return apperr.SetHint(err, "set database.url to an empty database")
 	}
 	if err != nil {
 		return hintInstances(err)

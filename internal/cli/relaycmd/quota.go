@@ -75,7 +75,7 @@ GB or TB.`,
 			return apperr.Usagef("pass both --entries and --bytes, or only --default")
 		}
 		if both && (quota.Entries < 1 || size == "0") {
-			return apperr.Hintf(apperr.Usagef("--entries and --bytes must be at least 1"), "to refuse all packets for an identity, use ace relay id suspend")
+			return apperr.SetHint(apperr.Usagef("--entries and --bytes must be at least 1"), "to refuse all packets for an identity, use ace relay id suspend")
 		}
 		if both {
 			var err error

@@ -103,12 +103,12 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 	}
 	if err := relayProblems(problems); err != nil {
 		if !dev && loaded.PublicURL == "" && problems[0].Key == "public_url" {
-			err = apperr.WithHint(err, "add --public-url https://HOST, or --domain HOST for automatic TLS, or --self-signed HOST on your own network, or use --dev for a local development relay")
+			err = apperr.DefaultHint(err, "add --public-url https://HOST, or --domain HOST for automatic TLS, or --self-signed HOST on your own network, or use --dev for a local development relay")
 		}
 		return err
 	}
 	if o.printConfig && a.Flags.JSON {
-		return apperr.Hintf(apperr.Usagef("--print-config has no JSON output"), "for JSON, run: ace relay check-config --print --json")
+		return apperr.SetHint(apperr.Usagef("--print-config has no JSON output"), "for JSON, run: ace relay check-config --print --json")
 	}
 	if o.printConfig {
 		_, err := fmt.Fprint(a.IO.Out, loaded.TOML())
@@ -180,7 +180,7 @@ func hintHolder(err error) error {
 	if fault.CodeOf(err) != fault.LockBusy || !errors.As(err, &held) || held.Holder == nil {
 		return err
 	}
-	return apperr.WithHint(err, "stop that relay with ace relay drain or kill %d, or choose another --data folder", held.Holder.PID)
+	return apperr.DefaultHint(err, "stop that relay with ace relay drain or kill %d, or choose another --data folder", held.Holder.PID)
 }
 
 // serve prints the ready line and serves requests until ctx is cancelled. It
@@ -246,13 +246,13 @@ func listenError(flag, address string, err error) error {
 	usage := &apperr.StatusError{Status: apperr.ExitUsage, Err: fault.Wrapf(fault.InvalidArgument, err, "cannot listen on %s", address)}
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return apperr.Hintf(usage, "stop the program that uses this port, or choose another with %s", flag)
+		return apperr.SetHint(usage, "stop the program that uses this port, or choose another with %s", flag)
 	case errors.Is(err, syscall.EACCES) && strings.HasSuffix(address, ":443"):
-		return apperr.Hintf(usage, "port 443 needs a privilege, which this service grants: ace relay unit --domain NAME; or forward it to a port above 1023 and set %s", flag)
+		return apperr.SetHint(usage, "port 443 needs a privilege, which this service grants: ace relay unit --domain NAME; or forward it to a port above 1023 and set %s", flag)
 	case errors.Is(err, syscall.EACCES):
-		return apperr.Hintf(usage, "choose a port above 1023 with %s, or let systemd open the port: ace relay unit --socket", flag)
+		return apperr.SetHint(usage, "choose a port above 1023 with %s, or let systemd open the port: ace relay unit --socket", flag)
 	}
-	return apperr.Hintf(usage, "set %s to an address of this machine, such as 127.0.0.1:8420", flag)
+	return apperr.SetHint(usage, "set %s to an address of this machine, such as 127.0.0.1:8420", flag)
 }
 
 // relayLogLevel returns the minimum log level. If log.level is not set, it

@@ -52,7 +52,7 @@ func (t *adminTarget) reset(ctx context.Context, a *command.Invocation, dry bool
 		return err
 	}
 	if _, err := os.Stat(t.data); err != nil {
-		return apperr.Hintf(fault.Wrap(fault.StorageFailed, err), "pass the relay's data folder with --data")
+		return apperr.SetHint(fault.Wrap(fault.StorageFailed, err), "pass the relay's data folder with --data")
 	}
 	if err := storeHeld(t.data, a.Now()); err != nil {
 		return hintHolder(err)
@@ -111,6 +111,6 @@ func hintDamaged(err error, data string) error {
 }
 
 func hintRestore(err error, data string) error {
-	return apperr.Hintf(err, "restore a backup: ace relay restore FILE --force --data %s; "+
+	return apperr.SetHint(err, "restore a backup: ace relay restore FILE --force --data %s; "+
 		"or start over and release all handles: ace relay reset --data %[1]s; or, if the relay uses PostgreSQL, set database.url", view.ShellQuote(data))
 }

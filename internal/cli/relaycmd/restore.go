@@ -91,7 +91,7 @@ type restoreRequest struct {
 func withBackup(a *command.Invocation, name, data string, use func(path string) error) error {
 	source := a.IO.In
 	if name == standardStream && a.IO.InTTY {
-		return apperr.Hintf(apperr.Usagef("- reads the backup from standard input, which is a terminal"), "redirect it: < FILE")
+		return apperr.SetHint(apperr.Usagef("- reads the backup from standard input, which is a terminal"), "redirect it: < FILE")
 	}
 	if name != standardStream {
 		path, err := a.Path(name)
@@ -177,7 +177,7 @@ func (t *adminTarget) restoreTLSKey(ctx context.Context, a *command.Invocation, 
 // adoptFolder is ace relay restore --adopt for SQLite.
 func adoptFolder(ctx context.Context, a *command.Invocation, t *adminTarget, dry bool) error {
 	if t.needStore() != nil {
-		return apperr.Hintf(apperr.Usagef("--adopt needs a PostgreSQL database or a store at %s", t.db()), "set database.url, or pass the relay's data folder with --data")
+		return apperr.SetHint(apperr.Usagef("--adopt needs a PostgreSQL database or a store at %s", t.db()), "set database.url, or pass the relay's data folder with --data")
 	}
 	if err := storeHeld(t.data, a.Now()); err != nil {
 		return hintHolder(err)
@@ -204,7 +204,7 @@ func hintForce(err error, force bool) error {
 	if force || !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return apperr.Hintf(err, "--force replaces that store and keeps its files")
+	return apperr.SetHint(err, "--force replaces that store and keeps its files")
 }
 
 // planRelayRestore implements --dry-run. It verifies the backup and checks that

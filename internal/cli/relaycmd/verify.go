@@ -121,7 +121,7 @@ func hintUnfinished(err error, dir string) error {
 	if !errors.Is(err, relaydb.ErrUnfinished) {
 		return err
 	}
-	return apperr.Hintf(err, "copy the folder to a writable disk with cp -a %s COPY, then use --data COPY", view.ShellQuote(dir))
+	return apperr.SetHint(err, "copy the folder to a writable disk with cp -a %s COPY, then use --data COPY", view.ShellQuote(dir))
 }
 
 // checkIntact returns an error if the report lists problems.
@@ -129,5 +129,5 @@ func checkIntact(r relayadmin.Report, what string) error {
 	if r.Whole {
 		return nil
 	}
-	return apperr.Hintf(fault.New(fault.StorageFailed, "%s is damaged: %s", what, view.Count(len(r.Problems), "problem")), "check the disk, then restore an intact backup: ace relay restore FILE --force")
+	return apperr.SetHint(fault.New(fault.StorageFailed, "%s is damaged: %s", what, view.Count(len(r.Problems), "problem")), "check the disk, then restore an intact backup: ace relay restore FILE --force")
 }

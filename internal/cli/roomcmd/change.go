@@ -28,7 +28,7 @@ func withMember(ctx context.Context, a *command.Invocation, args []string, f fun
 			return err
 		}
 		if peer == s.ACEID() {
-			return apperr.Hintf(apperr.Usagef("that is you, the owner of %s", in.Name), "to leave, hand the room to another member with %s, and then run %s",
+			return apperr.SetHint(apperr.Usagef("that is you, the owner of %s", in.Name), "to leave, hand the room to another member with %s, and then run %s",
 				s.Command("room transfer"), s.Command("room leave "+in.Name))
 		}
 		return f(s, in, peer, termtext.Line(rooms.Of(s).NameOf(ctx, in, peer)))

@@ -99,7 +99,7 @@ that runs under your account.`,
 // carryOn creates a room and invites the members of an old one.
 func carryOn(ctx context.Context, a *command.Invocation, s *app.Session, old room.Room, name, ownName string) error {
 	if old.State != room.Joined {
-		return apperr.Hintf(fault.Wrapf(fault.NotPermitted, room.ErrNotMember, "room %s", old.Name), "ask a present member to run this command")
+		return apperr.SetHint(fault.Wrapf(fault.NotPermitted, room.ErrNotMember, "room %s", old.Name), "ask a present member to run this command")
 	}
 	in, err := createOnce(ctx, a, s, name, cmp.Or(ownName, peers.Of(s).NameIn(old)), 0)
 	if err != nil {
@@ -128,7 +128,7 @@ func createOnce(ctx context.Context, a *command.Invocation, s *app.Session, name
 		a.Say("You already own the room %s, with %s.", in.Name, view.Count(len(in.Present()), "member"))
 		return in, nil
 	}
-	return in, apperr.Hintf(apperr.Usagef("you already own a room %s, with %s", in.Name, view.Count(len(in.Present()), "member")),
+	return in, apperr.SetHint(apperr.Usagef("you already own a room %s, with %s", in.Name, view.Count(len(in.Present()), "member")),
 		"to invite more people: %s", s.Command("room invite "+in.Name+" --people N"))
 }
 
@@ -213,7 +213,7 @@ func inviteContacts(ctx context.Context, a *command.Invocation, s *app.Session, 
 			peer, err = m.ACEID, nil
 		}
 		if err != nil {
-			return apperr.Hintf(err, "for people who are not your contacts, make a link: %s", s.Command("room invite "+in.Name+" --people N"))
+			return apperr.SetHint(err, "for people who are not your contacts, make a link: %s", s.Command("room invite "+in.Name+" --people N"))
 		}
 		result, err := rooms.Of(s).Invite(ctx, in, peer)
 		if err != nil {
@@ -268,7 +268,7 @@ func inviteByLink(ctx context.Context, a *command.Invocation, s *app.Session, in
 		Joined: func(p core.Pairing) error { return printJoined(waiting, a, s, in.ID, p) },
 	})
 	if err != nil && waiting.Err() != nil {
-		return apperr.Hintf(context.Cause(waiting), "nothing is lost; later, %s", later)
+		return apperr.SetHint(context.Cause(waiting), "nothing is lost; later, %s", later)
 	}
 	if err != nil {
 		return err

@@ -60,7 +60,7 @@ the room shows you that. An agent cannot share.`,
 			return rooms.RefuseShare()
 		}
 		if *last < 1 || *last > room.MaxShare {
-			return apperr.Hintf(apperr.Usagef("--last must be a number from 1 to %d", room.MaxShare), "say how many posts to share, such as --last 50")
+			return apperr.SetHint(apperr.Usagef("--last must be a number from 1 to %d", room.MaxShare), "say how many posts to share, such as --last 50")
 		}
 		return withRoom(ctx, a, args[0], func(s *app.Session, in room.Room) error {
 			limited, cancel := a.Deadline(ctx)

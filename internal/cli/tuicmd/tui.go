@@ -68,11 +68,11 @@ func CheckTerminal(a *command.Invocation) error {
 	const alternative = "ace inbox list prints the messages, and ace inbox --follow prints new ones"
 	switch {
 	case !a.IO.InTTY || !a.IO.OutTTY:
-		return apperr.Hintf(apperr.Usagef("the TUI needs a terminal on standard input and output"), alternative)
+		return apperr.SetHint(apperr.Usagef("the TUI needs a terminal on standard input and output"), alternative)
 	case a.Flags.JSON:
-		return apperr.Hintf(apperr.Usagef("the TUI has no JSON output"), alternative)
+		return apperr.SetHint(apperr.Usagef("the TUI has no JSON output"), alternative)
 	case a.Options.Passphrase.UsesStdin():
-		return apperr.Hintf(apperr.Usagef("the TUI reads keys from standard input, so the passphrase cannot come from there"),
+		return apperr.SetHint(apperr.Usagef("the TUI reads keys from standard input, so the passphrase cannot come from there"),
 			"leave out the passphrase flag; the TUI asks for the passphrase")
 	}
 	return nil

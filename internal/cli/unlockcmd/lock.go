@@ -66,7 +66,7 @@ func runLock(a *command.Invocation) error {
 		if errors.Is(err, unlock.ErrUnsupported) {
 			hint = "to take the passphrase out of the system keyring, run " + a.CommandLine(id.Name, "identity passphrase")
 		}
-		return apperr.Hintf(fault.Wrapf(fault.IdentityUnavailable, err, "cannot lock %s", id.Name), "%s", hint)
+		return apperr.SetHint(fault.Wrapf(fault.IdentityUnavailable, err, "cannot lock %s", id.Name), "%s", hint)
 	}
 	pageLocked, err := lockPage(a, id)
 	if err != nil {

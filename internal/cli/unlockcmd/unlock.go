@@ -130,6 +130,6 @@ func runUnlock(ctx context.Context, a *command.Invocation, timeout time.Duration
 }
 
 func unavailable(a *command.Invocation, name string, err error) error {
-	return apperr.Hintf(fault.Wrapf(fault.IdentityUnavailable, err, "cannot keep %s unlocked", name),
+	return apperr.SetHint(fault.Wrapf(fault.IdentityUnavailable, err, "cannot keep %s unlocked", name),
 		"store the passphrase in the system keyring instead: %s", a.CommandLine(name, "identity passphrase --keyring"))
 }

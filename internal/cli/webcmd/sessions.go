@@ -42,7 +42,7 @@ write as you and approve what your agents write, for 30 days.`,
 			return err
 		}
 		if !running {
-			return apperr.Hintf(apperr.Usagef("ace web is not running for %s", id.Name), "run %s, which prints a link", a.CommandLine(id.Name, "web"))
+			return apperr.SetHint(apperr.Usagef("ace web is not running for %s", id.Name), "run %s, which prints a link", a.CommandLine(id.Name, "web"))
 		}
 		return printLink(a, id, site, true)
 	})
@@ -129,7 +129,7 @@ func newRevokeCmd(a *command.Invocation) *cobra.Command {
 	command.NoEnv(c.Flags(), "all")
 	return a.Leaf(c, 0, 1, []any{revokedResult{}}, func(_ context.Context, args []string) error {
 		if all == (len(args) == 1) {
-			return apperr.Hintf(apperr.Usagef("give either the ID of a session or --all"), "see the IDs with ace web sessions")
+			return apperr.SetHint(apperr.Usagef("give either the ID of a session or --all"), "see the IDs with ace web sessions")
 		}
 		id, err := a.CurrentIdentity()
 		if err != nil {
@@ -138,7 +138,7 @@ func newRevokeCmd(a *command.Invocation) *cobra.Command {
 		if !all {
 			session := userinput.Word(args[0])
 			if err := id.SignIns().Revoke(session, a.Now()); err != nil {
-				return apperr.WithHint(app.AsUsage(err), "see the IDs with ace web sessions")
+				return apperr.DefaultHint(app.AsUsage(err), "see the IDs with ace web sessions")
 			}
 			return a.Print(revokedResult{[]string{session}})
 		}

@@ -145,7 +145,7 @@ func run(ctx context.Context, a *command.Invocation, o options) error {
 }
 
 func errRunning(a *command.Invocation, id *app.Identity) error {
-	return apperr.Hintf(fault.New(fault.LockBusy, "ace web already runs for %s", id.Name), "to sign in, run %s", a.CommandLine(id.Name, "web link"))
+	return apperr.SetHint(fault.New(fault.LockBusy, "ace web already runs for %s", id.Name), "to sign in, run %s", a.CommandLine(id.Name, "web link"))
 }
 
 // receive gives the server an open identity, and receives until ctx is cancelled. While the

@@ -119,7 +119,7 @@ func (c Client) Stdio(l Launch) (Server, error) {
 func (c Client) CheckText(texts []string) error {
 	for _, text := range texts {
 		if c.expands != "" && strings.Contains(text, c.expands) {
-			return apperr.Hintf(apperr.Usagef("%s would replace the %s in %q with a variable", c.name, c.expands, text),
+			return apperr.SetHint(apperr.Usagef("%s would replace the %s in %q with a variable", c.name, c.expands, text),
 				"use a path without it, or move the passphrase command into the configuration: ace help config")
 		}
 	}
@@ -130,9 +130,9 @@ func (c Client) CheckText(texts []string) error {
 func (c Client) HTTP(url string) (Server, error) {
 	switch {
 	case c.urlMember == "":
-		return nil, apperr.Hintf(apperr.Usagef("the settings file of %s cannot name an HTTP server", c.name), "omit --http")
+		return nil, apperr.SetHint(apperr.Usagef("the settings file of %s cannot name an HTTP server", c.name), "omit --http")
 	case url == "":
-		return nil, apperr.Hintf(apperr.Usagef("the settings of %s cannot name a Unix socket", c.name), "use a loopback port, such as 127.0.0.1:8765")
+		return nil, apperr.SetHint(apperr.Usagef("the settings of %s cannot name a Unix socket", c.name), "use a loopback port, such as 127.0.0.1:8765")
 	}
 	server := maps.Clone(c.auth)
 	server[c.urlMember] = url

@@ -32,7 +32,7 @@ func (c Client) Merge(old []byte, server Server) ([]byte, error) {
 }
 
 func uneditable(file string, err error) error {
-	return apperr.Hintf(apperr.Usagef("cannot change %s: %v", file, err), "nothing was changed; correct the file, or omit --write and add the settings yourself")
+	return apperr.SetHint(apperr.Usagef("cannot change %s: %v", file, err), "nothing was changed; correct the file, or omit --write and add the settings yourself")
 }
 
 // over returns the server with what the user added to an earlier entry: members such

@@ -37,9 +37,9 @@ func (c Client) Check(wake, unattended bool) error {
 	switch {
 	case c.HookFile() != "":
 	case wake:
-		return apperr.Hintf(apperr.Usagef("ace cannot wake %s", c.name), "omit --wake, and ask the model to wait for mail with waitSeconds of ace_inbox")
+		return apperr.SetHint(apperr.Usagef("ace cannot wake %s", c.name), "omit --wake, and ask the model to wait for mail with waitSeconds of ace_inbox")
 	case unattended:
-		return apperr.Hintf(apperr.Usagef("ace cannot approve tools for %s", c.name), "omit --unattended, and allow the tools when the client asks")
+		return apperr.SetHint(apperr.Usagef("ace cannot approve tools for %s", c.name), "omit --unattended, and allow the tools when the client asks")
 	}
 	return nil
 }

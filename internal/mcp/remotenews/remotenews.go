@@ -125,7 +125,7 @@ type response struct {
 // post makes one request. A failure that a retry can fix has the code relay_unavailable.
 func (w *Watcher) post(ctx context.Context, body request) (response, error) {
 	if w.token == "" || strings.ContainsFunc(w.token, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return response{}, problemError{apperr.Hintf(apperr.Usagef("%s has no token, so new mail cannot wake the agent", clientconfig.TokenVariable),
+		return response{}, problemError{apperr.SetHint(apperr.Usagef("%s has no token, so new mail cannot wake the agent", clientconfig.TokenVariable),
 			"start the client with that variable set to the result of ace token create; if it is set, the client removes secrets from the environment of its hooks, and must allow this one"), NoToken}
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+time.Duration(body.WaitSeconds)*time.Second)
@@ -138,7 +138,7 @@ func (w *Watcher) post(ctx context.Context, body request) (response, error) {
 	r.Header = http.Header{"Authorization": {"Bearer " + w.token}, "Content-Type": {"application/json"}, mcp.SessionHeader: {cmp.Or(w.Session, mcp.LatestSession)}}
 	answer, err := w.client.Do(r)
 	if errors.As(err, new(*tls.CertificateVerificationError)) && !w.reached { // later, it is more likely a captive portal
-		return response{}, problemError{apperr.Hintf(apperr.Usagef("%v", err), "to trust a private certificate authority: ace config set network.ca_file FILE"), Unreachable}
+		return response{}, problemError{apperr.SetHint(apperr.Usagef("%v", err), "to trust a private certificate authority: ace config set network.ca_file FILE"), Unreachable}
 	}
 	if err == nil {
 		defer answer.Body.Close()
@@ -153,21 +153,21 @@ func (w *Watcher) post(ctx context.Context, body request) (response, error) {
 		w.reached = true
 		return decoded, nil
 	case !ok && !w.reached && status < 500 && status != http.StatusRequestTimeout && status != http.StatusTooManyRequests:
-		return response{}, problemError{apperr.Hintf(fault.New(fault.RelayUnavailable, "%s is not a server of ace; it answered with the status %d", w.url, status),
+		return response{}, problemError{apperr.SetHint(fault.New(fault.RelayUnavailable, "%s is not a server of ace; it answered with the status %d", w.url, status),
 			"give ace mcp config --http the URL of ace api serve or ace mcp --http, and check that a proxy forwards to it"), WrongServer}
 	case !ok || decoded.Error == nil || status < 400 || status >= 500 || status == http.StatusTooManyRequests:
 		return response{}, unavailable(fmt.Errorf("%s answered with the status %d", w.url, status))
 	case status == http.StatusNotFound:
-		return response{}, problemError{apperr.Hintf(apperr.Usagef("the server has no notices at %s", w.url), "check the URL, or ask the owner to update ace and restart the server"), WrongServer}
+		return response{}, problemError{apperr.SetHint(apperr.Usagef("the server has no notices at %s", w.url), "check the URL, or ask the owner to update ace and restart the server"), WrongServer}
 	case status == http.StatusUnauthorized:
-		return response{}, problemError{apperr.Hintf(fault.New(fault.NotPermitted, "the token is revoked, expired or for another server than %s, so new mail cannot wake the agent", w.url),
+		return response{}, problemError{apperr.SetHint(fault.New(fault.NotPermitted, "the token is revoked, expired or for another server than %s, so new mail cannot wake the agent", w.url),
 			"check the URL, or get a new token from the owner and restart the client with it in %s", clientconfig.TokenVariable), Refused}
 	}
-	return response{}, problemError{apperr.Hintf(fault.New(fault.NotPermitted, "the server refused the request: %.200q", decoded.Error.Message), "the server advises: %.300q", decoded.Error.Hint), Refused}
+	return response{}, problemError{apperr.SetHint(fault.New(fault.NotPermitted, "the server refused the request: %.200q", decoded.Error.Message), "the server advises: %.300q", decoded.Error.Hint), Refused}
 }
 
 func unavailable(err error) error {
-	return apperr.Hintf(fault.Wrap(fault.RelayUnavailable, err), "check that ace api serve or ace mcp --http runs, and that its proxy forwards to it")
+	return apperr.SetHint(fault.Wrap(fault.RelayUnavailable, err), "check that ace api serve or ace mcp --http runs, and that its proxy forwards to it")
 }
 
 // decode parses a response of the server. A notice reaches the model with the user's

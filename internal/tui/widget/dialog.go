@@ -36,8 +36,8 @@ func closes(name string, keys *keymap.Map) bool {
 	return name == "esc" || keys.Lookup(keymap.Typing, name) == keymap.Close
 }
 
-// Notice shows a document. With Answer set, it asks a question whose default is no.
-type Notice struct {
+// TextDialog shows a document. With Answer set, it asks a question whose default is no.
+type TextDialog struct {
 	Title  string
 	Verb   string // what "y" does
 	Answer func(yes bool)
@@ -49,35 +49,35 @@ type Notice struct {
 }
 
 // Key implements Dialog.
-func (n *Notice) Key(key tea.KeyMsg, keys *keymap.Map) bool {
+func (d *TextDialog) Key(key tea.KeyMsg, keys *keymap.Map) bool {
 	name := KeyName(key)
-	toggled := n.Bare && keys.Lookup(keymap.Browsing, name) == keymap.Plain
+	toggled := d.Bare && keys.Lookup(keymap.Browsing, name) == keymap.Plain
 	if slices.Contains([]string{"y", "Y", "n", "N", "q", "enter"}, name) || closes(name, keys) || toggled {
-		n.finish(strings.EqualFold(name, "y"))
+		d.finish(strings.EqualFold(name, "y"))
 		return true
 	}
-	distance, _ := Distance(keys.Lookup(keymap.Browsing, name), n.Scroll())
-	n.Move(distance)
+	distance, _ := Distance(keys.Lookup(keymap.Browsing, name), d.Scroll())
+	d.Move(distance)
 	return false
 }
 
-func (n *Notice) finish(yes bool) {
-	if n.Answer != nil {
-		n.Answer(yes)
+func (d *TextDialog) finish(yes bool) {
+	if d.Answer != nil {
+		d.Answer(yes)
 	}
-	if n.Closed != nil {
-		n.Closed()
+	if d.Closed != nil {
+		d.Closed()
 	}
 }
 
 // Box implements Dialog.
-func (n *Notice) Box(width, height int) draw.Box {
-	n.Resize(width, height)
-	b := draw.Box{Title: draw.Text(theme.Title, n.Title), Lines: n.Lines(), Scroll: n.Scroll(), Footer: Hint("esc", "close")}
-	if n.Answer != nil {
-		b.Footer = footer("y", n.Verb, "cancel")
+func (d *TextDialog) Box(width, height int) draw.Box {
+	d.Resize(width, height)
+	b := draw.Box{Title: draw.Text(theme.Title, d.Title), Lines: d.Lines(), Scroll: d.Scroll(), Footer: Hint("esc", "close")}
+	if d.Answer != nil {
+		b.Footer = footer("y", d.Verb, "cancel")
 	}
-	if !n.AtEnd() {
+	if !d.AtEnd() {
 		b.Footer = draw.Join(Hint("↓", "more  "), b.Footer)
 	}
 	return b

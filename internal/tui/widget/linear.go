@@ -26,18 +26,18 @@ type Question struct {
 }
 
 // Question implements Dialog.
-func (n *Notice) Question() Question {
-	q := Question{Text: draw.Paragraph(theme.Title, n.Title).Append(n.doc), Pending: n.Loading}
-	if n.Answer != nil {
-		q.Prompt = "Type yes to " + n.Verb + ", or no"
+func (d *TextDialog) Question() Question {
+	q := Question{Text: draw.Paragraph(theme.Title, d.Title).Append(d.doc), Pending: d.Loading}
+	if d.Answer != nil {
+		q.Prompt = "Type yes to " + d.Verb + ", or no"
 	}
 	return q
 }
 
 // Reply implements Dialog.
-func (n *Notice) Reply(line string) bool {
+func (d *TextDialog) Reply(line string) bool {
 	word := userinput.Word(line)
-	n.finish(word == "y" || word == "yes")
+	d.finish(word == "y" || word == "yes")
 	return true
 }
 
