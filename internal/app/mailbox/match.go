@@ -55,7 +55,7 @@ func (f matcher) header(m Message) bool {
 		f.Unread && !m.Unread,
 		f.Read && m.Unread,
 		m.At < f.Since,
-		f.Before != 0 && m.At >= f.Before && !m.IsPost():
+		f.Before != 0 && m.At >= f.Before:
 		return false
 	}
 	return f.key(m.Key())
@@ -73,8 +73,7 @@ func (f matcher) agent(m Message) bool {
 func (f matcher) message(m Message) bool {
 	switch {
 	case f.Thread != "" && f.Thread != m.ThreadID, f.Unhandled && m.Handled, f.Damaged && !m.Damaged,
-		f.Peer != "" && f.Peer != m.Peer.ID && f.Peer != m.With().ID,
-		f.Before != 0 && m.ShownAt() >= f.Before:
+		f.Peer != "" && f.Peer != m.Peer.ID && f.Peer != m.With().ID:
 		return false
 	case len(f.Words) == 0:
 		return true

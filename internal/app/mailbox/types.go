@@ -132,7 +132,7 @@ type Filter struct {
 	Unread, Read   bool
 	Unhandled      bool
 	Damaged        bool
-	Since, Before  int64    // Since <= At and ShownAt < Before, so a late post matches by its arrival or its writing
+	Since, Before  int64    // Since <= At < Before, so a late post counts from its arrival
 	Words          []string // each occurs in the body, in any letter case
 }
 

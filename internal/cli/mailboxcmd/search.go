@@ -36,7 +36,7 @@ A message must match every part of the query:
   in:FOLDER                      inbox, archive, trash or all
                                  (default: inbox and archive)
   since:TIME, before:TIME        2h, 7d, a date or Unix seconds; a late post
-                                 matches by its writing or its arrival
+                                 counts from its arrival
   is:received, is:outgoing       direction
   is:read, is:unread             seen (opened in ace tui, or handled) or not
   is:unhandled                   not handled by ace ack or a handler

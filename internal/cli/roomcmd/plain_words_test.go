@@ -42,14 +42,14 @@ func TestAnUnfinishedFileHasTheIDOfItsPost(t *testing.T) {
 	}
 }
 
-func TestAQuerySelectsALatePostByEitherTime(t *testing.T) {
+func TestAQuerySelectsALatePostByItsArrival(t *testing.T) {
 	s := newTeam(t)
 	s.form("1", "bob")
 	s.run("ann send team minutes")
 	s.Ahead.Add(2 * clitest.Day)
 	s.run("bob pull")
 	for line, want := range map[string]string{
-		"search since:1d": "1", "search before:1d": "1", "search since:3d": "1", "search before:3d": "0",
+		"search since:1d": "1", "search before:1d": "0", "search since:3d": "1", "search before:3d": "0",
 		"inbox list --since 1d": "1", "room read team --since 1d": "1",
 	} {
 		s.prints(want, "bob "+line+" --jq length")
