@@ -44,7 +44,7 @@ func (a *Invocation) Leaf(c *cobra.Command, least, most int, answers []any, do f
 			return a.extraArguments(cmd, args, most)
 		}
 		defer a.watchAgent(cmd)()
-		return a.nameLockingService(cmd.Context(), do(cmd.Context(), args))
+		return a.Services().NameLockHolder(cmd.Context(), do(cmd.Context(), args))
 	}
 	return c
 }

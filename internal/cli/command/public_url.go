@@ -17,7 +17,7 @@ func AddPublicURLFlag(c *cobra.Command, url *serve.PublicURL) {
 	NoEnv(c.Flags(), "public-url")
 }
 
-// ServiceAddress returns the flags --http and --public-url for the service of a [Server].
+// ServiceAddress returns the flags --http and --public-url for the service of a server.
 func ServiceAddress(typed string, public serve.PublicURL) ([]string, error) {
 	address, err := serve.ParseAddress(typed)
 	if err != nil {

@@ -62,7 +62,7 @@ To confirm, type the name at the prompt, or pass --yes and --confirm NAME.`,
 			return err
 		}
 		a.IO.CatchSignals()
-		return a.RetireServices(ctx, id.Name, func() error {
+		return a.Services().Retire(ctx, id.Name, func() error {
 			if err := d.run(ctx); err != nil {
 				return err
 			}

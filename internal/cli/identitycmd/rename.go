@@ -80,7 +80,7 @@ func runIdentityRename(a *command.Invocation, from, to string) error {
 			return apperr.DefaultHint(err, "the identity was renamed to %s, but default_identity was not updated", to)
 		}
 	}
-	a.WarnOfRenamedServices(from)
+	a.Services().WarnOfRename(from)
 	if _, ok := a.Config().Identities[from]; ok {
 		a.Warn("the configuration has a section [identities.%s]: rename it to [identities.%s]", from, to)
 	}

@@ -163,7 +163,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	if problem := receiving.Problem(); problem != "" {
 		answer.Warnings = append(answer.Warnings, problem)
 	}
-	for _, w := range a.ServiceFindings(ctx, answer.Name) {
+	for _, w := range a.Services().Findings(ctx, answer.Name) {
 		answer.Warnings = append(answer.Warnings, w.String())
 	}
 	if a.UnlockWouldHelp(s.Identity()) {

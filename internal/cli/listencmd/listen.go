@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/services"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/feature/handler"
 )
@@ -209,7 +210,7 @@ func runListen(ctx context.Context, a *command.Invocation, o listenOptions) erro
 		Worker: func(ctx context.Context) error { return l.handle(ctx, s) },
 	}, l.dispatch)
 	if l.waitsForUnlock(err) {
-		return a.StreamError(command.RestartToWait(err))
+		return a.StreamError(services.RestartToWait(err))
 	}
 	if errors.As(err, new(app.ReopenError)) {
 		return a.StreamError(err)

@@ -20,7 +20,7 @@ func (l *listener) openWhenUnlocked(ctx context.Context, open func(context.Conte
 		if !l.waitsForUnlock(err) {
 			return s, err
 		}
-		if err := l.app.AwaitUnlock(ctx, l.daemon.manager, err); err != nil {
+		if err := l.app.Services().AwaitUnlock(ctx, l.daemon.manager, err); err != nil {
 			return nil, err
 		}
 	}

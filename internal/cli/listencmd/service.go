@@ -10,10 +10,11 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/services"
 )
 
 // NewServiceCmd returns ace service, which manages the listener and the given servers.
-func NewServiceCmd(a *command.Invocation, servers ...command.Server) *cobra.Command {
+func NewServiceCmd(a *command.Invocation, servers ...services.Server) *cobra.Command {
 	install, status, uninstall := newServiceInstallCmd(a), newServiceStatusCmd(a), newServiceUninstallCmd(a)
 	for _, s := range servers {
 		addServerCmds(a, s, install, status, uninstall)
@@ -51,7 +52,7 @@ loginctl enable-linger. For a system service, see ace listen unit.`,
 	o.addFlags(c)
 	var renew bool
 	c.Flags().BoolVar(&renew, "renew", false, "like ace service renew, for this listener alone and with its program")
-	return a.Leaf(c, 0, -1, []any{command.ServiceResult{}}, func(ctx context.Context, args []string) error {
+	return a.Leaf(c, 0, -1, []any{services.ServiceResult{}}, func(ctx context.Context, args []string) error {
 		if renew {
 			return renewService(ctx, a, c, args)
 		}
@@ -66,7 +67,7 @@ loginctl enable-linger. For a system service, see ace listen unit.`,
 		if err != nil {
 			return err
 		}
-		r, err := a.InstallService(ctx, id, l)
+		r, err := a.Services().InstallListener(ctx, id, l)
 		if err != nil {
 			return err
 		}
@@ -84,7 +85,7 @@ func renewService(ctx context.Context, a *command.Invocation, c *cobra.Command, 
 	if err != nil {
 		return err
 	}
-	r, err := a.RenewService(ctx, id)
+	r, err := a.Services().RenewListener(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -103,12 +104,12 @@ that would confine your handler or passphrase command.
 If one service does not start, the others still do, and the command exits with
 30. Restart a system service with systemctl instead.`,
 	}
-	return a.Leaf(c, 0, 0, []any{command.RenewedServices{}}, func(ctx context.Context, _ []string) error {
-		r, err := a.RenewServices(ctx)
+	return a.Leaf(c, 0, 0, []any{services.RenewedServices{}}, func(ctx context.Context, _ []string) error {
+		r, err := a.Services().RenewAll(ctx)
 		if err != nil {
 			return err
 		}
-		if err := a.Print(r); err != nil || !slices.ContainsFunc(r.Services, func(s command.RenewedService) bool { return s.Problem != nil }) {
+		if err := a.Print(r); err != nil || !slices.ContainsFunc(r.Services, func(s services.RenewedService) bool { return s.Problem != nil }) {
 			return err
 		}
 		return &command.Reported{Status: apperr.ExitLocal}
@@ -122,13 +123,13 @@ func newServiceStatusCmd(a *command.Invocation) *cobra.Command {
 		Long: `Show whether this identity's service is installed and running, which flags it
 has and where its logs are. For the state of its connection, see ace status.`,
 	}
-	return a.Leaf(c, 0, 0, []any{command.ServiceResult{}}, func(ctx context.Context, _ []string) error {
+	return a.Leaf(c, 0, 0, []any{services.ServiceResult{}}, func(ctx context.Context, _ []string) error {
 		id, err := a.CurrentIdentity()
 		if err != nil {
 			return err
 		}
 		mentionOthers(a, id.Name, "status")
-		r := a.ServiceState(ctx, id.Name)
+		r := a.Services().ListenerState(ctx, id.Name)
 		if r.Manager == nil && !r.Installed {
 			if r.Cron, err = cronLine(a, id); err != nil {
 				return err
@@ -139,11 +140,11 @@ has and where its logs are. For the state of its connection, see ace status.`,
 }
 
 func cronLine(a *command.Invocation, id *app.Identity) (*string, error) {
-	l, err := a.NewListener(id, nil)
+	l, err := a.Services().NewListener(id, nil)
 	if err != nil {
 		return nil, err
 	}
-	line, err := a.Cron(id.Name).Line(l)
+	line, err := a.Services().Cron(id.Name).Line(l)
 	if err != nil {
 		a.Say("for a line to use with cron, run %s", a.CommandLine(id.Name, "service install"))
 		return nil, nil
@@ -160,7 +161,7 @@ crontab has the line that ace service install printed, that line is removed.
 For an identity that you have renamed or destroyed, give its former name with
 --as.`,
 	}
-	return a.Leaf(c, 0, 0, []any{command.ServiceResult{}}, func(ctx context.Context, _ []string) error {
+	return a.Leaf(c, 0, 0, []any{services.ServiceResult{}}, func(ctx context.Context, _ []string) error {
 		name, err := a.IdentityName()
 		if err != nil {
 			return err
@@ -170,10 +171,10 @@ For an identity that you have renamed or destroyed, give its former name with
 		}
 		ctx, cancel := a.Deadline(ctx)
 		defer cancel()
-		if err := a.UninstallService(ctx, name); err != nil {
+		if err := a.Services().UninstallListener(ctx, name); err != nil {
 			return err
 		}
 		mentionOthers(a, name, "uninstall")
-		return a.Print(a.ServiceState(ctx, name))
+		return a.Print(a.Services().ListenerState(ctx, name))
 	})
 }

@@ -11,13 +11,14 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/service"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/services"
 )
 
 // addServerCmds adds the commands of a server to install, status and uninstall of ace service.
-func addServerCmds(a *command.Invocation, s command.Server, install, status, uninstall *cobra.Command) {
-	name, results := "ace "+strings.Join(s.Command, " "), []any{command.ServerResult{}}
+func addServerCmds(a *command.Invocation, s services.Server, install, status, uninstall *cobra.Command) {
+	name, results := "ace "+strings.Join(s.Command, " "), []any{services.ServerResult{}}
 	report := func(ctx context.Context, identity string) error {
-		return a.Print(a.ServerState(ctx, identity, s))
+		return a.Print(a.Services().ServerState(ctx, identity, s))
 	}
 	c := &cobra.Command{
 		Use:   s.Name + " [flags]",
@@ -41,7 +42,7 @@ loginctl enable-linger.`, name),
 		if err != nil {
 			return err
 		}
-		if err := a.InstallServer(ctx, id, s, words); err != nil {
+		if err := a.Services().InstallServer(ctx, id, s, words); err != nil {
 			return err
 		}
 		return report(ctx, id.Name)
@@ -75,7 +76,7 @@ loginctl enable-linger.`, name),
 		}
 		limited, cancel := a.Deadline(ctx)
 		defer cancel()
-		if err := a.UninstallServer(limited, identity, s); err != nil {
+		if err := a.Services().UninstallServer(limited, identity, s); err != nil {
 			return err
 		}
 		return report(ctx, identity)
@@ -84,7 +85,7 @@ loginctl enable-linger.`, name),
 
 // mentionOthers points to the commands for the other services that the user has installed.
 func mentionOthers(a *command.Invocation, identity, verb string) {
-	for _, s := range a.ServicesOf(identity) {
+	for _, s := range a.Services().Installed(identity) {
 		switch {
 		case s.ByHand:
 			a.Say("%s is also defined in %s, which you manage with systemctl", s.Role.Title(), s.Path())

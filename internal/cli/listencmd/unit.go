@@ -111,7 +111,7 @@ func (o unitOptions) listener(a *command.Invocation, id *app.Identity, handler [
 	if o.types, err = messageTypes(a, o.types); err != nil {
 		return l, err
 	}
-	if l, err = a.NewListener(id, handler); err != nil {
+	if l, err = a.Services().NewListener(id, handler); err != nil {
 		return l, err
 	}
 	if o.program != "" {

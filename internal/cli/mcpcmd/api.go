@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/services"
 	"github.com/ace-toolkit/ace/internal/mcp"
 )
 
@@ -59,7 +60,7 @@ func addAPIFlags(c *cobra.Command, address *string, o *mcp.Options) {
 }
 
 // APIServer describes ace api serve to ace service.
-func APIServer(a *command.Invocation) command.Server {
+func APIServer(a *command.Invocation) services.Server {
 	addFlags := func(c *cobra.Command) func() ([]string, error) {
 		var typed string
 		var o mcp.Options
@@ -73,7 +74,7 @@ func APIServer(a *command.Invocation) command.Server {
 			return append(words, serverFlags{admission: o.AllowAdmission, files: files}.words()...), err
 		}
 	}
-	return command.Server{Name: "api", Command: []string{"api", "serve"}, AddFlags: addFlags, Example: "  ace service install api --public-url https://ann.example"}
+	return services.Server{Name: "api", Command: []string{"api", "serve"}, AddFlags: addFlags, Example: "  ace service install api --public-url https://ann.example"}
 }
 
 func newOpenAPICmd(a *command.Invocation, version string) *cobra.Command {

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/services"
 	"github.com/ace-toolkit/ace/internal/mcp/clientconfig"
 )
 
@@ -22,7 +23,7 @@ func launchOf(a *command.Invocation, words []string, flags ...string) (l clientc
 	if err != nil {
 		return l, err
 	}
-	if l.Command, err = command.Program(); err != nil {
+	if l.Command, err = services.Program(); err != nil {
 		return l, err
 	}
 	if strings.Contains(l.Command, "/go-build") {
@@ -43,7 +44,7 @@ func launchOf(a *command.Invocation, words []string, flags ...string) (l clientc
 	if id.Settings.FollowDev || a.Options.Relay == app.RelayDev {
 		copyVariables(a, l.Env, "XDG_RUNTIME_DIR", "TMPDIR") // see devrelay.DirOf
 	}
-	network, err := a.NetworkVariables("the settings omit")
+	network, err := a.Services().NetworkVariables("the settings omit")
 	if err != nil {
 		return l, err
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/services"
 	"github.com/ace-toolkit/ace/internal/mcp/clientconfig"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
@@ -91,7 +92,7 @@ If it cannot work, as after a revocation, it tells the client's session once.`,
 // hookOf returns the command line of the hook for the server at address, or for the current
 // identity if that is "".
 func hookOf(a *command.Invocation, client, address string) (*clientconfig.Hook, error) {
-	program, err := command.Program()
+	program, err := services.Program()
 	if err != nil {
 		return nil, err
 	}

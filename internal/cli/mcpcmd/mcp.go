@@ -120,7 +120,7 @@ func serveHTTP(ctx context.Context, a *command.Invocation, typed string, o mcp.O
 	if err != nil {
 		return err
 	}
-	return a.RunServer(ctx, func(s *app.Session, ready func()) error {
+	return a.Services().RunServer(ctx, func(s *app.Session, ready func()) error {
 		server, err := newServer(ctx, a, s, o)
 		if err != nil {
 			return err

@@ -158,7 +158,7 @@ func joinRelay(ctx context.Context, a *command.Invocation, code relayapi.Registr
 	if err := a.Print(published); err != nil {
 		return err
 	}
-	a.OfferService(ctx, s.Identity())
+	a.Services().OfferListener(ctx, s.Identity())
 	a.Say("You are registered at %s. Next: %s", s.Relay(), s.Command("pair NAME"))
 	return nil
 }

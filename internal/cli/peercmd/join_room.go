@@ -48,7 +48,7 @@ func finishRoomJoin(ctx context.Context, a *command.Invocation, s *app.Session, 
 	if err := a.Print(result); err != nil {
 		return err
 	}
-	a.OfferService(ctx, s.Identity())
+	a.Services().OfferListener(ctx, s.Identity())
 	if !entered {
 		a.Say("%s", peers.Of(s).ProgressOf(ctx, p).Sentences())
 		return nil

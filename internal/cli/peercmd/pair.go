@@ -113,7 +113,7 @@ func runPair(ctx context.Context, a *command.Invocation, h links.Host, o pairOpt
 	made.Confirm = made.NeedsDecision
 	if o.NoWait {
 		a.Say("Once they have joined, %s.", howToFinish(s, made.Pairing))
-		a.OfferService(ctx, s.Identity())
+		a.Services().OfferListener(ctx, s.Identity())
 		return nil
 	}
 	return finishPairing(ctx, a, s, made.Pairing, false)
@@ -168,7 +168,7 @@ func finishPairing(ctx context.Context, a *command.Invocation, s *app.Session, p
 	}
 	peer := peers.Of(s).PeerArgument(ctx, p.Peer)
 	if p.Unfinished() {
-		a.OfferService(ctx, s.Identity())
+		a.Services().OfferListener(ctx, s.Identity())
 		if progress := peers.Of(s).ProgressOf(ctx, p); p.Joining && progress.Queued {
 			a.Say("%s", progress.Sentences())
 			return nil
@@ -180,7 +180,7 @@ func finishPairing(ctx context.Context, a *command.Invocation, s *app.Session, p
 	if result.PeerName == nil {
 		a.Say("To give them a name: %s", s.Command("contact name "+peer+" NAME"))
 	}
-	a.OfferService(ctx, s.Identity())
+	a.Services().OfferListener(ctx, s.Identity())
 	a.Say("Read messages with %s. Next: %s", s.Command("tui"), s.Command("send "+peer+" hello"))
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/base/backoff"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/services"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
 )
 
@@ -105,24 +106,24 @@ func runRelayInstall(ctx context.Context, a *command.Invocation, data string, l 
 	if err != nil {
 		return err
 	}
-	program, err := command.Program()
+	program, err := services.Program()
 	if err != nil {
 		return err
 	}
-	c := command.ServiceChange{Service: a.RelayService(data)}
+	c := services.Change{Service: a.Services().Relay(data)}
 	s, relay := c.Service, l.relay(program, data)
 	relay.StopTimeout = service.RelayStopTimeout(loaded)
 	if c.Text, err = s.RelayText(relay); err != nil {
 		return err
 	}
 	a.IO.CatchSignals()
-	ctx, cancel := context.WithTimeout(ctx, relay.StopTimeout+command.RestartTimeout(s))
+	ctx, cancel := context.WithTimeout(ctx, relay.StopTimeout+services.RestartTimeout(s))
 	defer cancel()
 	if c.Before, err = s.State(ctx); err != nil {
-		return command.ServiceError(fmt.Errorf("%s does not run services for you in this session", s.Kind()),
+		return services.ManagerError(fmt.Errorf("%s does not run services for you in this session", s.Kind()),
 			"run the command in a login session, without su or sudo; or let your system run this at boot: "+l.shellLine(data))
 	}
-	if err := a.ReviewService(ctx, s, c.Text); err != nil {
+	if err := a.Services().Review(ctx, s, c.Text); err != nil {
 		return err
 	}
 	last, found := lastLaunch(data)
@@ -137,7 +138,7 @@ func runRelayInstall(ctx context.Context, a *command.Invocation, data string, l 
 			return takeOver(ctx, a, data, cmp.Or(previous.AdminSocket, filepath.Join(data, adminSocket)))
 		}
 	}
-	if err := a.ChangeService(ctx, c); err != nil {
+	if err := a.Services().Apply(ctx, c); err != nil {
 		after := "the relay is not running; to start it by hand: " + last.shellLine(data)
 		if state, _ := s.State(ctx); state.Phase == service.Running || storeHeld(data, a.Now()) != nil {
 			after = "the relay runs with its previous settings"
@@ -192,19 +193,19 @@ folder is kept, and lingering stays on.`,
 		if err != nil {
 			return err
 		}
-		m := a.RelayService(data)
-		ctx, cancel := context.WithTimeout(ctx, command.RestartTimeout(m))
+		m := a.Services().Relay(data)
+		ctx, cancel := context.WithTimeout(ctx, services.RestartTimeout(m))
 		defer cancel()
 		state, err := m.State(ctx)
 		if !service.Installed(m) && state.Phase == service.Stopped {
 			return a.Print(relayDone{"no service is installed", data})
 		}
 		if err != nil && storeHeld(data, a.Now()) != nil {
-			return command.ServiceError(fmt.Errorf("%s does not answer in this session, so the relay cannot be stopped", m.Kind()),
+			return services.ManagerError(fmt.Errorf("%s does not answer in this session, so the relay cannot be stopped", m.Kind()),
 				"run the command in a login session of this user, without su or sudo")
 		}
 		if err := m.Uninstall(ctx); err != nil {
-			return command.ServiceError(err, "run the command again")
+			return services.ManagerError(err, "run the command again")
 		}
 		return a.Print(relayDone{"service removed", data})
 	})

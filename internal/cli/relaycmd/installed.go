@@ -31,7 +31,7 @@ func installedService(a *command.Invocation, data, socket, config string) *insta
 		}
 	}
 	if own := filepath.Join(a.DataDir(), "relay"); len(given) == 0 {
-		if service.Installed(a.RelayService(own)) {
+		if service.Installed(a.Services().Relay(own)) {
 			given["ACE_RELAY_DATA"] = own
 		} else if _, err := os.Stat(filepath.Join(own, devDatabase+lockEnding)); err == nil {
 			return nil
@@ -50,7 +50,7 @@ func installedService(a *command.Invocation, data, socket, config string) *insta
 		return &installedRelay{s, true}
 	}
 	var found []*systemd.Service
-	for _, s := range a.ServicesOf("") {
+	for _, s := range a.Services().Installed("") {
 		if unit := s.Effective(); s.Role == service.RoleRelay && matches(unit) {
 			found = append(found, unit)
 		}

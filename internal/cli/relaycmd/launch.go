@@ -135,7 +135,7 @@ func (t *adminTarget) startAdvice(a *command.Invocation) string {
 	if err != nil {
 		return ""
 	}
-	if m := a.RelayService(data); service.Installed(m) {
+	if m := a.Services().Relay(data); service.Installed(m) {
 		return "start its service: " + m.Restart() + "; to see why it is not running: " + m.Logs()
 	}
 	install := "ace relay install --data " + view.ShellQuote(data)

@@ -20,6 +20,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/systemd"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/services"
 	"github.com/ace-toolkit/ace/relaysvc"
 	"github.com/ace-toolkit/ace/relaysvc/relayconf"
 )
@@ -145,7 +146,7 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 	manager := systemd.Connect(a.Options.Process.TakeEnv)
 	ln, err := relayListener(a, server, loaded)
 	if err != nil {
-		return command.RestartIfBusy(manager, err)
+		return services.RestartIfBusy(manager, err)
 	}
 	if err := newLaunch(a, &o.settings).save(loaded.Data); err != nil {
 		a.Warn("cannot record the relay's flags, so ace relay install will need them again: %v", err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/services"
 	"github.com/ace-toolkit/ace/relaysvc/relayconf"
 )
 
@@ -100,7 +101,7 @@ func (o unitOptions) text(a *command.Invocation) (unit string, err error) {
 		return backupTimer, nil
 	}
 	if o.program == "" {
-		if o.program, err = command.Program(); err != nil {
+		if o.program, err = services.Program(); err != nil {
 			return "", err
 		}
 	}

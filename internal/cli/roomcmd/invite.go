@@ -257,7 +257,7 @@ func inviteByLink(ctx context.Context, a *command.Invocation, s *app.Session, in
 		if people > wire.StrangerNetworkAllowance {
 			a.Say("One pull may not admit everybody, because %s. %s", peers.NetworkAllowance, rooms.Of(s).HowToAdmitAll(in))
 		}
-		a.OfferService(ctx, s.Identity())
+		a.Services().OfferListener(ctx, s.Identity())
 		return nil
 	}
 	a.Say("Waiting for %s. You can press Ctrl-C; later, %s.", who, later)
@@ -273,7 +273,7 @@ func inviteByLink(ctx context.Context, a *command.Invocation, s *app.Session, in
 	if err != nil {
 		return err
 	}
-	a.OfferService(ctx, s.Identity())
+	a.Services().OfferListener(ctx, s.Identity())
 	a.Say("Everyone has joined, and the link is used up. Next: %s", s.Command("send "+in.Name+` "Hello"`))
 	return nil
 }

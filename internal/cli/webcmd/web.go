@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/serve"
 	"github.com/ace-toolkit/ace/internal/app/systemd"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/cli/services"
 	"github.com/ace-toolkit/ace/internal/web"
 )
 
@@ -43,7 +44,7 @@ func (o *options) check(a *command.Invocation) (serve.Address, error) {
 }
 
 // Server describes ace web to ace service.
-func Server(a *command.Invocation) command.Server {
+func Server(a *command.Invocation) services.Server {
 	addFlags := func(c *cobra.Command) func() ([]string, error) {
 		var o options
 		o.addFlags(c)
@@ -55,7 +56,7 @@ func Server(a *command.Invocation) command.Server {
 			return append(words, "--no-link"), err
 		}
 	}
-	return command.Server{Name: "web", Command: []string{"web"}, AddFlags: addFlags, Example: "  ace service install web --public-url https://ace.example.com\n  ace web link"}
+	return services.Server{Name: "web", Command: []string{"web"}, AddFlags: addFlags, Example: "  ace service install web --public-url https://ace.example.com\n  ace web link"}
 }
 
 // NewWebCmd returns ace web and its subcommands.
@@ -106,7 +107,7 @@ func run(ctx context.Context, a *command.Invocation, o options) error {
 	}
 	l, address, err := address.Listen()
 	if err != nil {
-		return command.RestartIfBusy(systemd.Connect(a.Options.Process.TakeEnv), err)
+		return services.RestartIfBusy(systemd.Connect(a.Options.Process.TakeEnv), err)
 	}
 	defer l.Close()
 	server, err := web.New(a.App, id, address, o.public)
@@ -166,7 +167,7 @@ func receive(ctx context.Context, a *command.Invocation, server *web.Server, sta
 		if err := start(); err != nil {
 			return err
 		}
-		if a.AwaitUnlock(ctx, manager, err) != nil {
+		if a.Services().AwaitUnlock(ctx, manager, err) != nil {
 			return nil // the server was stopped while it waited
 		}
 	}

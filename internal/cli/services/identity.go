@@ -1,4 +1,4 @@
-package command
+package services
 
 import (
 	"context"
@@ -10,16 +10,16 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/service"
 )
 
-// nameLockingService gives err a hint if a service holds the lock that the command needs. The
+// NameLockHolder gives err a hint if a service holds the lock that the command needs. The
 // general hint is to kill the holder, which its manager would start again.
-func (a *Invocation) nameLockingService(ctx context.Context, err error) error {
+func (h *Host) NameLockHolder(ctx context.Context, err error) error {
 	busy, ok := errors.AsType[*fault.Error](err)
 	if !ok || busy.Holder == nil || busy.Holder.PID <= 0 {
 		return err
 	}
-	ctx, cancel := a.Deadline(ctx)
+	ctx, cancel := h.App.Deadline(ctx)
 	defer cancel()
-	for _, s := range a.ServiceUser().Services() {
+	for _, s := range h.user().Services() {
 		if s.PID(ctx) == busy.Holder.PID {
 			return apperr.DefaultHint(err, "that process is %s; to stop it: %s; to start it again afterwards: %s", s.Role.Title(), s.StopCommand(), s.Restart())
 		}
@@ -28,19 +28,19 @@ func (a *Invocation) nameLockingService(ctx context.Context, err error) error {
 }
 
 // ownServices returns the services that ace service install has made for an identity.
-func (a *Invocation) ownServices(identity string) []service.Service {
-	return slices.DeleteFunc(a.ServicesOf(identity), func(s service.Service) bool { return s.Role == service.RoleRelay || s.ByHand })
+func (h *Host) ownServices(identity string) []service.Service {
+	return slices.DeleteFunc(h.Installed(identity), func(s service.Service) bool { return s.Role == service.RoleRelay || s.ByHand })
 }
 
-// RetireServices stops an identity's services and calls destroy. If that succeeds, it removes the
+// Retire stops an identity's services and calls destroy. If that succeeds, it removes the
 // services. Otherwise it starts those again that it has stopped.
-func (a *Invocation) RetireServices(ctx context.Context, identity string, destroy func() error) error {
+func (h *Host) Retire(ctx context.Context, identity string, destroy func() error) error {
 	apply := func(s service.Service, step func(context.Context) error) error {
 		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), RestartTimeout(s))
 		defer cancel()
 		return step(limited)
 	}
-	all := a.ownServices(identity)
+	all := h.ownServices(identity)
 	var stopped []service.Service
 	for _, s := range all {
 		_ = apply(s, func(ctx context.Context) error { // destroy fails if a service keeps its lock
@@ -55,25 +55,25 @@ func (a *Invocation) RetireServices(ctx context.Context, identity string, destro
 	if err := destroy(); err != nil {
 		for _, s := range stopped {
 			if failed := apply(s, s.Start); failed != nil {
-				a.Warn("%s did not start again; %s", s.Role.Title(), a.repairAdvice(s))
+				h.App.Warn("%s did not start again; %s", s.Role.Title(), h.repairAdvice(s))
 			}
 		}
 		return err
 	}
 	for _, s := range all {
 		if err := apply(s, s.Uninstall); err != nil {
-			a.Warn("%s is still installed (%v); remove it: %s", s.Role.Title(), err, a.serviceCommand(s, "uninstall"))
+			h.App.Warn("%s is still installed (%v); remove it: %s", s.Role.Title(), err, h.serviceCommand(s, "uninstall"))
 		} else {
-			a.Say("removed %s", s.Role.Title())
+			h.App.Say("removed %s", s.Role.Title())
 		}
 	}
 	return nil
 }
 
-// WarnOfRenamedServices names the services that still select an identity by its former name.
-func (a *Invocation) WarnOfRenamedServices(former string) {
-	for _, s := range a.ownServices(former) {
-		a.Warn("%s still uses the name %s, so it cannot start; note its flags in %s, run %s, and install it again",
-			s.Role.Title(), former, s.Path(), a.serviceCommand(s, "uninstall"))
+// WarnOfRename names the services that still select an identity by its former name.
+func (h *Host) WarnOfRename(former string) {
+	for _, s := range h.ownServices(former) {
+		h.App.Warn("%s still uses the name %s, so it cannot start; note its flags in %s, run %s, and install it again",
+			s.Role.Title(), former, s.Path(), h.serviceCommand(s, "uninstall"))
 	}
 }

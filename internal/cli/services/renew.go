@@ -1,4 +1,4 @@
-package command
+package services
 
 import (
 	"cmp"
@@ -47,41 +47,41 @@ func (r RenewedServices) Render(p *view.Page) {
 	}
 }
 
-// RenewService updates and restarts an identity's listener. It keeps the program too.
-func (a *Invocation) RenewService(ctx context.Context, id *app.Identity) (ServiceResult, error) {
-	s := a.Service(service.RoleListener, id.Name)
+// RenewListener updates and restarts an identity's listener. It keeps the program too.
+func (h *Host) RenewListener(ctx context.Context, id *app.Identity) (ServiceResult, error) {
+	s := h.Service(service.RoleListener, id.Name)
 	if !service.Installed(s) {
-		return ServiceResult{}, apperr.SetHint(apperr.Usagef("%s has no service to renew", id.Name), "run %s", a.CommandLine(id.Name, "service install"))
+		return ServiceResult{}, apperr.SetHint(apperr.Usagef("%s has no service to renew", id.Name), "run %s", h.App.CommandLine(id.Name, "service install"))
 	}
-	c, err := a.planRenewal(ctx, s, "")
+	c, err := h.planRenewal(ctx, s, "")
 	if err != nil {
 		return ServiceResult{}, err
 	}
-	limited, cancel := a.Deadline(ctx)
+	limited, cancel := h.App.Deadline(ctx)
 	defer cancel()
-	if err := a.ChangeService(limited, c); err != nil {
+	if err := h.Apply(limited, c); err != nil {
 		return ServiceResult{}, err
 	}
-	return a.stateOf(ctx, s), nil
+	return h.stateOf(ctx, s), nil
 }
 
-// RenewServices updates and restarts all services of the user with this program. A service that
+// RenewAll updates and restarts all services of the user with this program. A service that
 // fails does not keep the others from starting; the result then has its problem.
-func (a *Invocation) RenewServices(ctx context.Context) (r RenewedServices, err error) {
+func (h *Host) RenewAll(ctx context.Context) (r RenewedServices, err error) {
 	program, err := Program()
 	if err != nil {
 		return r, err
 	}
-	var changes []ServiceChange
-	for _, s := range a.ServiceUser().Services() {
-		c, err := a.planRenewal(ctx, s, program)
+	var changes []Change
+	for _, s := range h.user().Services() {
+		c, err := h.planRenewal(ctx, s, program)
 		if err != nil {
 			return r, err
 		}
 		changes = append(changes, c)
 	}
 	// An interruption from here on would leave services stopped.
-	a.IO.CatchSignals()
+	h.CatchSignals()
 	ctx = context.WithoutCancel(ctx)
 	// The first service to start migrates its identity's store, which no older process may
 	// have open then.
@@ -94,41 +94,41 @@ func (a *Invocation) RenewServices(ctx context.Context) (r RenewedServices, err 
 	}
 	r.Services = []RenewedService{}
 	for _, c := range changes {
-		r.Services = append(r.Services, a.applyRenewal(ctx, c))
+		r.Services = append(r.Services, h.applyRenewal(ctx, c))
 	}
 	return r, nil
 }
 
-func (a *Invocation) planRenewal(ctx context.Context, s service.Service, program string) (c ServiceChange, err error) {
-	ctx, cancel := a.Deadline(ctx)
+func (h *Host) planRenewal(ctx context.Context, s service.Service, program string) (c Change, err error) {
+	ctx, cancel := h.App.Deadline(ctx)
 	defer cancel()
 	c.Service = s
 	if c.Before, err = s.State(ctx); err != nil {
-		return c, ServiceError(fmt.Errorf("%s does not answer in this session", s.Kind()),
+		return c, ManagerError(fmt.Errorf("%s does not answer in this session", s.Kind()),
 			"run the command in a login session of this user, without su or sudo")
 	}
 	d := service.Read(s)
 	c.Held = d.Addresses() // the manager retries a port that is busy
-	l := service.Listener{RunsProgram: a.runsProgram(s, d), Env: a.programVariables(), Umask: currentUmask()}
+	l := service.Listener{RunsProgram: h.runsProgram(s, d), Env: h.programVariables(), Umask: currentUmask()}
 	if c.Text, err = s.Renewed(service.Renewal{Program: program, Listener: l}); err != nil {
 		return c, err
 	}
-	return c, a.ReviewService(ctx, s, c.Text)
+	return c, h.Review(ctx, s, c.Text)
 }
 
-func (a *Invocation) applyRenewal(ctx context.Context, c ServiceChange) RenewedService {
+func (h *Host) applyRenewal(ctx context.Context, c Change) RenewedService {
 	s := c.Service
 	limited, cancel := context.WithTimeout(ctx, RestartTimeout(s))
 	defer cancel()
-	err := a.ChangeService(limited, c)
-	state := a.stateOf(ctx, s)
+	err := h.Apply(limited, c)
+	state := h.stateOf(ctx, s)
 	r := RenewedService{Service: string(s.Role), Identity: view.OrNull(s.Identity), Data: s.Data, Path: s.Path(), Running: state.Running}
 	if err != nil {
 		r.Problem = cmp.Or(state.Problem, new(apperr.NewReport(err, "").Message))
-		a.Warn("%s; %s", *r.Problem, a.repairAdvice(s))
+		h.App.Warn("%s; %s", *r.Problem, h.repairAdvice(s))
 	}
 	if state.locked {
-		a.Warn("%s of %s is waiting for ace unlock", s.Role.Title(), s.Identity)
+		h.App.Warn("%s of %s is waiting for ace unlock", s.Role.Title(), s.Identity)
 	}
 	return r
 }

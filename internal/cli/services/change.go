@@ -1,4 +1,4 @@
-package command
+package services
 
 import (
 	"context"
@@ -19,33 +19,33 @@ const (
 	startPoll = 100 * time.Millisecond
 )
 
-// ReviewService shows how the definition in text differs from the installed one. At a terminal,
+// Review shows how the definition in text differs from the installed one. At a terminal,
 // it asks before the service loses its handler.
-func (a *Invocation) ReviewService(ctx context.Context, s service.Service, text string) error {
+func (h *Host) Review(ctx context.Context, s service.Service, text string) error {
 	if !service.Installed(s) {
 		return nil
 	}
 	old, next := service.Read(s), s.Parse(text)
 	for _, change := range old.Changes(next) {
-		a.Say("for %s, this %s", s.Role.Title(), change)
+		h.App.Say("for %s, this %s", s.Role.Title(), change)
 	}
 	if old.Handler() == "" || next.Handler() != "" {
 		return nil
 	}
-	return apperr.SetHint(a.confirmNoHandler(ctx, old.Handler()), "nothing was changed; to restart the service with its handler, run ace service renew")
+	return apperr.SetHint(h.confirmNoHandler(ctx, old.Handler()), "nothing was changed; to restart the service with its handler, run ace service renew")
 }
 
 // confirmNoHandler asks a person before a handler is removed. A script gets a warning.
-func (a *Invocation) confirmNoHandler(ctx context.Context, handler string) error {
-	if a.Interactive() {
-		return a.Confirm(ctx, "Stop running the handler "+handler+"?")
+func (h *Host) confirmNoHandler(ctx context.Context, handler string) error {
+	if h.Interactive {
+		return h.Confirm(ctx, "Stop running the handler "+handler+"?")
 	}
-	a.Warn("the handler %s no longer runs; to get it back, repeat the command with that handler", handler)
+	h.App.Warn("the handler %s no longer runs; to get it back, repeat the command with that handler", handler)
 	return nil
 }
 
-// ServiceChange is a new definition for a service.
-type ServiceChange struct {
+// Change is a new definition for a service.
+type Change struct {
 	Service service.Service
 	Before  service.State
 	Text    string
@@ -55,9 +55,9 @@ type ServiceChange struct {
 	Held []service.Address
 }
 
-// ChangeService installs a definition, starts the service and waits until it is ready. If it
-// does not start, ChangeService restores the previous definition.
-func (a *Invocation) ChangeService(ctx context.Context, c ServiceChange) error {
+// Apply installs a definition, starts the service and waits until it is ready. If it
+// does not start, Apply restores the previous definition.
+func (h *Host) Apply(ctx context.Context, c Change) error {
 	s := c.Service
 	if err := c.checkConflicts(ctx); err != nil {
 		return err
@@ -81,27 +81,27 @@ func (a *Invocation) ChangeService(ctx context.Context, c ServiceChange) error {
 	tried, failed := previous.Restore(ctx)
 	switch {
 	case failed != nil:
-		a.Warn("the previous service could not be restored: %v", failed)
+		h.App.Warn("the previous service could not be restored: %v", failed)
 	case tried:
-		a.Warn("the new service did not start, so the previous one was restored")
+		h.App.Warn("the new service did not start, so the previous one was restored")
 	case s.Role == service.RoleRelay && !previous.Installed(): // its retries would compete with a start by hand
 		if err := s.Uninstall(ctx); err != nil {
-			a.Warn("the service could not be removed: %v", err)
+			h.App.Warn("the service could not be removed: %v", err)
 		}
 	}
-	return ServiceError(fmt.Errorf("%s did not start: %w", s.Role.Title(), err), "see why: "+s.Logs())
+	return ManagerError(fmt.Errorf("%s did not start: %w", s.Role.Title(), err), "see why: "+s.Logs())
 }
 
 // RestartTimeout returns the time to stop a service and to start it again.
 func RestartTimeout(s service.Service) time.Duration { return s.StopTimeout() + startTimeout }
 
 // checkConflicts fails if another process has the port or the role that the service needs.
-func (c ServiceChange) checkConflicts(ctx context.Context) error {
+func (c Change) checkConflicts(ctx context.Context) error {
 	s, held := c.Service, c.Held
 	// The lock of another listener would look like the service's own.
 	if s.Role == service.RoleListener && c.Before.Phase == service.Stopped {
-		if h := s.Listener(); h != nil {
-			return ServiceError(fmt.Errorf("%q (pid %d) is already listening for %s", h.Command, h.PID, s.Identity),
+		if holder := s.Listener(); holder != nil {
+			return ManagerError(fmt.Errorf("%q (pid %d) is already listening for %s", holder.Command, holder.PID, s.Identity),
 				"stop that listener, then run the command again")
 		}
 	}
@@ -113,7 +113,7 @@ func (c ServiceChange) checkConflicts(ctx context.Context) error {
 	}
 	for _, address := range next {
 		if !slices.ContainsFunc(held, address.SamePort) && address.Busy(ctx) {
-			return ServiceError(fmt.Errorf("%s cannot listen at %s, because another program does", s.Role.Title(), address.Location),
+			return ManagerError(fmt.Errorf("%s cannot listen at %s, because another program does", s.Role.Title(), address.Location),
 				"stop that program, or choose another port with "+address.Flag)
 		}
 	}

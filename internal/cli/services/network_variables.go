@@ -1,4 +1,4 @@
-package command
+package services
 
 import (
 	"path/filepath"
@@ -10,16 +10,16 @@ import (
 // NetworkVariables returns, as NAME=VALUE, the variables with which another process
 // reaches relays in the same way as this one. omits starts the warning about a variable
 // that is left out, as in "the unit omits".
-func (a *Invocation) NetworkVariables(omits string) ([]string, error) {
-	variables, err := a.certificateVariables()
-	return append(variables, a.proxyVariables(omits)...), err
+func (h *Host) NetworkVariables(omits string) ([]string, error) {
+	variables, err := h.certificateVariables()
+	return append(variables, h.proxyVariables(omits)...), err
 }
 
 // certificateVariables returns the variables that name certificate authorities,
 // with absolute paths.
-func (a *Invocation) certificateVariables() (variables []string, err error) {
+func (h *Host) certificateVariables() (variables []string, err error) {
 	for _, name := range []string{"SSL_CERT_FILE", "SSL_CERT_DIR"} {
-		paths := []string{a.IO.Env(name)}
+		paths := []string{h.Getenv(name)}
 		if paths[0] == "" {
 			continue
 		}
@@ -38,12 +38,12 @@ func (a *Invocation) certificateVariables() (variables []string, err error) {
 
 // proxyVariables returns the proxy variables, unless they contain credentials:
 // other users can read a unit's environment, and a client's settings get shared.
-func (a *Invocation) proxyVariables(omits string) (variables []string) {
+func (h *Host) proxyVariables(omits string) (variables []string) {
 	for _, name := range []string{"HTTPS_PROXY", "https_proxy", "NO_PROXY", "no_proxy"} {
-		switch value := a.IO.Env(name); {
+		switch value := h.Getenv(name); {
 		case strings.Contains(value, "@"):
-			if a.Config().Network.Proxy == "" {
-				a.Warn("%s %s because it contains credentials; set network.proxy instead: ace config edit", omits, name)
+			if h.App.Config().Network.Proxy == "" {
+				h.App.Warn("%s %s because it contains credentials; set network.proxy instead: ace config edit", omits, name)
 			}
 			return nil
 		case value != "":

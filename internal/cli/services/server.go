@@ -1,4 +1,4 @@
-package command
+package services
 
 import (
 	"context"
@@ -22,7 +22,7 @@ import (
 
 // Server is an HTTP server of an identity that ace service can keep running. Each has a
 // service of its own, apart from the listener's. Its command must send READY=1 to systemd
-// once it listens; [Invocation.RunServer] does that.
+// once it listens; [Host.RunServer] does that.
 type Server struct {
 	Name    string   // its argument of ace service, such as "api"
 	Command []string // such as "api", "serve"
@@ -59,10 +59,10 @@ func (r ServerResult) Render(p *view.Page) {
 }
 
 // ServerState returns the state of a server's service.
-func (a *Invocation) ServerState(ctx context.Context, identity string, s Server) ServerResult {
-	r := a.stateOf(ctx, a.Service(service.Role(s.Name), identity))
+func (h *Host) ServerState(ctx context.Context, identity string, s Server) ServerResult {
+	r := h.stateOf(ctx, h.Service(service.Role(s.Name), identity))
 	if r.Installed && r.locked {
-		r.Problem = new("the server is waiting for " + a.CommandLine(identity, "unlock"))
+		r.Problem = new("the server is waiting for " + h.App.CommandLine(identity, "unlock"))
 		r.Warnings = r.Warnings[1:] // the first one says the same
 	}
 	return ServerResult{
@@ -72,43 +72,43 @@ func (a *Invocation) ServerState(ctx context.Context, identity string, s Server)
 }
 
 // InstallServer installs and starts the service of a server, with the given arguments.
-func (a *Invocation) InstallServer(ctx context.Context, id *app.Identity, s Server, arguments []string) error {
-	l, err := a.NewListener(id, nil)
+func (h *Host) InstallServer(ctx context.Context, id *app.Identity, s Server, arguments []string) error {
+	l, err := h.NewListener(id, nil)
 	if err != nil {
 		return err
 	}
 	l.Server, l.Options = s.Command, arguments
-	m := a.Service(service.Role(s.Name), id.Name)
-	if !a.managerAnswers(ctx, m) {
+	m := h.Service(service.Role(s.Name), id.Name)
+	if !h.managerAnswers(ctx, m) {
 		words := slices.Concat(s.Command, arguments)
 		for i := range words {
 			words[i] = view.ShellQuote(words[i])
 		}
-		return ServiceError(errors.New("neither systemd nor launchd runs services for you here"),
-			"have your supervisor or container run: "+a.CommandLine(id.Name, strings.Join(words, " ")))
+		return ManagerError(errors.New("neither systemd nor launchd runs services for you here"),
+			"have your supervisor or container run: "+h.App.CommandLine(id.Name, strings.Join(words, " ")))
 	}
-	if err := a.checkUnattended(ctx, id); err != nil {
+	if err := h.checkUnattended(ctx, id); err != nil {
 		return err
 	}
-	if err := a.checkServicePassphrase(ctx, id); err != nil {
+	if err := h.checkServicePassphrase(ctx, id); err != nil {
 		return err
 	}
-	return a.install(ctx, m, l)
+	return h.install(ctx, m, l)
 }
 
 // UninstallServer stops and removes the service of a server. It fails, and changes nothing,
 // if the service may be running and cannot be stopped.
-func (a *Invocation) UninstallServer(ctx context.Context, identity string, s Server) error {
-	m := a.Service(service.Role(s.Name), identity)
+func (h *Host) UninstallServer(ctx context.Context, identity string, s Server) error {
+	m := h.Service(service.Role(s.Name), identity)
 	switch state, err := m.State(ctx); {
 	case !service.Installed(m) && state.Phase == service.Stopped:
 		return nil
 	case err != nil:
-		return ServiceError(fmt.Errorf("%s does not answer in this session, so the server cannot be stopped", m.Kind()),
+		return ManagerError(fmt.Errorf("%s does not answer in this session, so the server cannot be stopped", m.Kind()),
 			"run the command in a login session of this user, without su or sudo")
 	}
 	if err := m.Uninstall(ctx); err != nil {
-		return ServiceError(err, "run the command again")
+		return ManagerError(err, "run the command again")
 	}
 	return nil
 }
@@ -118,16 +118,16 @@ const unlockPoll = time.Second
 
 // AwaitUnlock tells systemd that the service waits for ace unlock because of cause. It returns
 // when opening the identity is worth another attempt. The service holds no lock meanwhile.
-func (a *Invocation) AwaitUnlock(ctx context.Context, manager systemd.Manager, cause error) error {
-	a.Warn("%v; %s", cause, service.LockedStatus)
+func (h *Host) AwaitUnlock(ctx context.Context, manager systemd.Manager, cause error) error {
+	h.App.Warn("%v; %s", cause, service.LockedStatus)
 	manager.Notify("READY=1\nSTATUS=" + service.LockedStatus) // otherwise the start times out
 	for locked := true; locked; {
 		manager.Notify("WATCHDOG=1")
 		if backoff.Sleep(ctx, unlockPoll) != nil {
 			return context.Cause(ctx)
 		}
-		id, err := a.CurrentIdentity()
-		locked = err == nil && a.UnlockWouldHelp(id) // opening reports the error
+		id, err := h.App.CurrentIdentity()
+		locked = err == nil && h.App.UnlockWouldHelp(id) // opening reports the error
 	}
 	return nil
 }
@@ -141,15 +141,15 @@ func RestartToWait(err error) error {
 
 // RunServer opens the identity and calls run, which calls ready once it listens. Under
 // systemd, it first waits for ace unlock if the keys need that.
-func (a *Invocation) RunServer(ctx context.Context, run func(s *app.Session, ready func()) error) error {
-	manager, open := systemd.Connect(a.Options.Process.TakeEnv), a.OpenOnline
+func (h *Host) RunServer(ctx context.Context, run func(s *app.Session, ready func()) error) error {
+	manager, open := systemd.Connect(h.App.Options.Process.TakeEnv), h.App.OpenOnline
 	if manager.Socket != "" {
-		open = a.Unattended(open)
+		open = h.App.Unattended(open)
 	}
 	waits := func(err error) bool { return manager.Socket != "" && app.NeedsUnlock(err) }
 	s, err := open(ctx)
 	for ; waits(err); s, err = open(ctx) {
-		if a.AwaitUnlock(ctx, manager, err) != nil {
+		if h.AwaitUnlock(ctx, manager, err) != nil {
 			return nil // systemd stops a service that is waiting
 		}
 	}

@@ -1,4 +1,4 @@
-package command_test
+package services_test
 
 import (
 	"strings"
@@ -22,14 +22,14 @@ func TestInstallingAgainAsksBeforeItDropsAHandler(t *testing.T) {
 		"another handler": {"", []string{"--exec", "--", "/other"}, false, apperr.ExitOK},
 	} {
 		a, asked := clitest.At(t, c.typed)
-		s := a.Service(service.RoleListener, "bob")
+		s := a.Services().Service(service.RoleListener, "bob")
 		text := func(handler []string) string {
 			text, err := s.ListenerText(service.Listener{Program: "/ace", Handler: handler})
 			clitest.Must(t, err)
 			return text
 		}
 		clitest.Must(t, service.Define(s, text([]string{"--exec", "--", "/answer"})))
-		err := a.ReviewService(t.Context(), s, text(c.handler))
+		err := a.Services().Review(t.Context(), s, text(c.handler))
 		if apperr.ExitOf(err) != c.status || strings.Contains(asked.String(), "Stop running the handler /answer?") != c.asks {
 			t.Errorf("%s: %v: %s", name, err, asked)
 		}

@@ -1,4 +1,4 @@
-package command
+package services
 
 import (
 	"context"
@@ -83,19 +83,19 @@ func (r ServiceResult) summary() string {
 	return r.role.Title() + " is not installed"
 }
 
-// ServiceState returns the state of an identity's listener, without a line for cron.
-func (a *Invocation) ServiceState(ctx context.Context, identity string) ServiceResult {
-	return a.stateOf(ctx, a.Service(service.RoleListener, identity))
+// ListenerState returns the state of an identity's listener, without a line for cron.
+func (h *Host) ListenerState(ctx context.Context, identity string) ServiceResult {
+	return h.stateOf(ctx, h.Service(service.RoleListener, identity))
 }
 
-func (a *Invocation) stateOf(ctx context.Context, s service.Service) ServiceResult {
-	ctx, cancel := a.Deadline(ctx)
+func (h *Host) stateOf(ctx context.Context, s service.Service) ServiceResult {
+	ctx, cancel := h.App.Deadline(ctx)
 	defer cancel()
 	state, err := s.State(ctx)
 	r := ServiceResult{Identity: s.Identity, Installed: service.Installed(s), role: s.Role, locked: state.Locked}
 	if r.Installed {
 		d := service.Read(s)
-		r.Path, r.Logs, r.Flags, r.Warnings = new(s.Path()), new(s.Logs()), d.Flags(), a.serviceWarnings(s, d, state)
+		r.Path, r.Logs, r.Flags, r.Warnings = new(s.Path()), new(s.Logs()), d.Flags(), h.serviceWarnings(s, d, state)
 	}
 	switch {
 	case err == nil:
@@ -126,14 +126,14 @@ func busyPort(ctx context.Context, s service.Service, state service.State) strin
 }
 
 // serviceWarnings checks an installed service.
-func (a *Invocation) serviceWarnings(s service.Service, d service.Definition, state service.State) (warnings []ServiceWarning) {
+func (h *Host) serviceWarnings(s service.Service, d service.Definition, state service.State) (warnings []ServiceWarning) {
 	const renew = "run ace service renew"
 	add := func(advice, format string, args ...any) {
 		warnings = append(warnings, ServiceWarning{fmt.Sprintf(format, args...), advice})
 	}
 	title := s.Role.Title()
 	if state.Locked {
-		add("run "+a.CommandLine(s.Identity, "unlock"), "%s is waiting for ace unlock, and receives nothing until then", title)
+		add("run "+h.App.CommandLine(s.Identity, "unlock"), "%s is waiting for ace unlock, and receives nothing until then", title)
 	}
 	if state.Disabled {
 		add(renew, "%s is disabled, so it does not start at the next login", title)
@@ -142,11 +142,11 @@ func (a *Invocation) serviceWarnings(s service.Service, d service.Definition, st
 	if why := d.Outdated(state, current); why != "" {
 		add(renew, "%s %s", title, why)
 	}
-	if d.Sandboxed && a.runsProgram(s, d) {
+	if d.Sandboxed && h.runsProgram(s, d) {
 		add(renew, "the sandbox of %s confines your handler or passphrase command", title)
 	}
 	if _, err := os.Stat(d.Dir); filepath.IsAbs(d.Dir) && errors.Is(err, os.ErrNotExist) {
-		advice := "restore it, or run " + a.serviceCommand(s, "install") + " with the same flags in another folder"
+		advice := "restore it, or run " + h.serviceCommand(s, "install") + " with the same flags in another folder"
 		if d.NeedsDir {
 			advice += "; to start without it, " + renew
 		}
@@ -156,7 +156,7 @@ func (a *Invocation) serviceWarnings(s service.Service, d service.Definition, st
 }
 
 // serviceCommand returns the command that installs or uninstalls a service.
-func (a *Invocation) serviceCommand(s service.Service, verb string) string {
+func (h *Host) serviceCommand(s service.Service, verb string) string {
 	if s.Role == service.RoleRelay {
 		return "ace relay " + verb + " --data " + view.ShellQuote(s.Data)
 	}
@@ -164,30 +164,30 @@ func (a *Invocation) serviceCommand(s service.Service, verb string) string {
 	if s.Role != service.RoleListener {
 		args += " " + string(s.Role)
 	}
-	if !a.inDataDir(s) {
+	if !h.inDataDir(s) {
 		return "ace --home " + view.ShellQuote(s.Data) + " --as " + s.Identity + " " + args
 	}
-	return a.CommandLine(s.Identity, args)
+	return h.App.CommandLine(s.Identity, args)
 }
 
 // inDataDir reports whether a service belongs to an identity in this command's data folder.
-func (a *Invocation) inDataDir(s service.Service) bool {
-	return s.Role != service.RoleRelay && service.Name("", s.Data) == service.Name("", a.DataDir())
+func (h *Host) inDataDir(s service.Service) bool {
+	return s.Role != service.RoleRelay && service.Name("", s.Data) == service.Name("", h.App.DataDir())
 }
 
 // runsProgram reports whether an installed service runs a handler or a passphrase command.
-func (a *Invocation) runsProgram(s service.Service, d service.Definition) bool {
-	return d.RunsProgram() || !d.HasOwnSource() && a.inDataDir(s) && len(a.ConfiguredSource(s.Identity).Command) > 0
+func (h *Host) runsProgram(s service.Service, d service.Definition) bool {
+	return d.RunsProgram() || !d.HasOwnSource() && h.inDataDir(s) && len(h.App.ConfiguredSource(s.Identity).Command) > 0
 }
 
-// ServicesOf returns the installed services of an identity, and the user's relays. The identity
+// Installed returns the installed services of an identity, and the user's relays. The identity
 // may be "". It runs no program.
-func (a *Invocation) ServicesOf(identity string) []service.Service {
-	all := slices.DeleteFunc(a.ServiceUser().Services(), func(s service.Service) bool {
-		return s.Role != service.RoleRelay && (s.Identity != identity || !a.inDataDir(s))
+func (h *Host) Installed(identity string) []service.Service {
+	all := slices.DeleteFunc(h.user().Services(), func(s service.Service) bool {
+		return s.Role != service.RoleRelay && (s.Identity != identity || !h.inDataDir(s))
 	})
 	for _, role := range []service.Role{service.RoleListener, service.RoleAPI, service.RoleWeb} { // their files may have been edited
-		s := a.Service(role, identity)
+		s := h.Service(role, identity)
 		if service.Installed(s) && !slices.ContainsFunc(all, func(o service.Service) bool { return o.Path() == s.Path() }) {
 			all = append(all, s)
 		}
@@ -195,13 +195,13 @@ func (a *Invocation) ServicesOf(identity string) []service.Service {
 	return all
 }
 
-// ServiceFindings reports each service of [Invocation.ServicesOf] that is not running, runs an
+// Findings reports each service of [Host.Installed] that is not running, runs an
 // outdated binary or is installed wrongly.
-func (a *Invocation) ServiceFindings(ctx context.Context, identity string) (findings []ServiceWarning) {
-	for _, s := range a.ServicesOf(identity) {
-		r := a.stateOf(ctx, s)
+func (h *Host) Findings(ctx context.Context, identity string) (findings []ServiceWarning) {
+	for _, s := range h.Installed(identity) {
+		r := h.stateOf(ctx, s)
 		if r.Problem != nil {
-			findings = append(findings, ServiceWarning{*r.Problem, a.repairAdvice(s)})
+			findings = append(findings, ServiceWarning{*r.Problem, h.repairAdvice(s)})
 		}
 		findings = append(findings, r.Warnings...)
 	}
@@ -209,10 +209,10 @@ func (a *Invocation) ServiceFindings(ctx context.Context, identity string) (find
 }
 
 // repairAdvice says what to do about a service that is not running.
-func (a *Invocation) repairAdvice(s service.Service) string {
+func (h *Host) repairAdvice(s service.Service) string {
 	advice := "see why: " + s.Logs() + "; then start it: " + s.Restart()
 	if s.ByHand {
 		return advice
 	}
-	return advice + "; or remove it: " + a.serviceCommand(s, "uninstall")
+	return advice + "; or remove it: " + h.serviceCommand(s, "uninstall")
 }
