@@ -103,93 +103,12 @@ func (s PermitStanding) condition(now int64) access.Permit {
 	return access.InvalidPermit(s.IssuedAt, s.ExpiresAt, now)
 }
 
-// checkMayQueue fails unless the outbox accepts a new message.
-func (n *Node) checkMayQueue(tx *store.Tx, m feature.Message, now int64) error {
-	p, err := n.loadPeer(tx, m.Peer, now)
-	if err != nil {
-		return err
-	}
-	f, permit, err := n.accessFacts(tx, p, access.Queue, m, now)
-	if err != nil {
-		return err
-	}
-	if d := access.Decide(f); !d.Queues {
-		return d.Err()
-	}
-	if permit == nil && n.reconnect { // the mark starts the attempts to reconnect
-		_, err = n.checkLapse(tx, p, now)
-	}
-	return err
-}
-
 // isAwaited reports whether a feature lets a message wait for the peer's permit.
 func (n *Node) isAwaited(ctx context.Context, m feature.Message, now int64) bool {
 	d, _, _, err := n.viewAccess(ctx, access.Queue, m, now)
 	return err == nil && d.Feature.Waits // the caller reports its own error
 }
 
-func (n *Node) viewAccess(ctx context.Context, stage access.Stage, m feature.Message, now int64) (d access.Decision, p peer, permit *admission.Permit, err error) {
-	err = n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if p, err = n.loadPeer(tx, m.Peer, now); err != nil {
-			return err
-		}
-		d.Facts, permit, err = n.accessFacts(tx, p, stage, m, now)
-		return err
-	})
-	return access.Decide(d.Facts), p, permit, err
-}
-
-// findAccess finds the descriptor and the permit of an attempt (06#outbox-sender steps 1 and 3).
-// There is no fallback to the stranger path. A message that may not go stays on its retry schedule.
-func (n *Node) findAccess(ctx context.Context, a *attempt, findDescriptor func(context.Context, *attempt) error) error {
-	m := featureEntry(a.entry, wire.Value{})
-	d, p, permit, err := n.viewAccess(ctx, access.Attempt, m, a.now)
-	if err != nil {
-		return err
-	}
-	if d.Reason != access.OwnKeyEnded && d.Reason != access.Blocked {
-		if err := findDescriptor(ctx, a); err != nil {
-			return err
-		}
-		// A lookup can bring a sealed permit, or a new key that voids the held one.
-		if !d.Passes || p.pin != a.peer.pin {
-			if d, _, permit, err = n.viewAccess(ctx, access.Attempt, m, a.now); err != nil {
-				return err
-			}
-		}
-	}
-	switch {
-	case d.Passes:
-		a.permit = permit
-		return nil
-	case d.Reason == access.OwnKeyEnded:
-		a.reason = ReasonNoIdentity
-	case d.Reason == access.Blocked:
-		a.reason = ReasonBlocked
-	default:
-		a.reason = ReasonNoPermit
-	}
-	return d.Err()
-}
-
-// decideSender is the decision for a packet before its content is known (06#receive-pipeline step 2).
-func (in *incoming) decideSender() access.Decision {
-	return access.Decide(access.Facts{Stage: access.Receive, Peer: in.packet.From, State: in.sender.state()})
-}
-
-// checkAccess is the decision for an authenticated message or file, in step 10.
-func (in *incoming) checkAccess(tx *store.Tx) error {
-	m := feature.Message{ID: in.packet.MessageID, Peer: in.packet.From, Type: in.content.Type, ThreadID: in.content.ThreadID, Body: in.content.Body, SentAt: in.packet.Timestamp}
-	o, err := in.n.features.Obstacle(tx, feature.Passage{Message: m, Incoming: true, Connected: true}, in.now)
-	if err != nil {
-		return err
-	}
-	f := access.Facts{Stage: access.Receive, Peer: m.Peer, State: in.sender.state(), Feature: access.Obstacle(o)}
-	if in.recovery != nil { // it has just been admitted again
-		f.State = admission.Admitted
-	}
-	if d := access.Decide(f); !d.Passes {
-		return reject(d.Err())
-	}
-	return nil
-}
+// ErrClockBehind means that an operation failed because an object in the store or at a
+// relay is dated ahead of the local clock.
+var ErrClockBehind = access.ErrClockBehind

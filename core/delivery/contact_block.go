@@ -5,9 +5,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/audit"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
 )
 
@@ -95,11 +93,4 @@ func (n *Node) decideBlock(tx *store.Tx, id string, blocked bool, now int64) (st
 		return decision, err
 	}
 	return decision, tx.SetBlock(decision)
-}
-
-func (n *Node) checkOther(id string) error {
-	if !wire.IsACEID(id) || id == n.id.ACEID() {
-		return fault.New(fault.InvalidArgument, "%.80q is not the ACE ID of another agent", id)
-	}
-	return nil
 }

@@ -93,18 +93,6 @@ func (n *Node) CardIsStale(ctx context.Context, setting string, now int64) (stal
 	return stale, err
 }
 
-// strangerSetting returns the contact setting that applies to the packet of a stranger.
-// A card that is open for expected requests counts as closed for everybody else. A link's
-// holder is answered even if the card has closed since the relay accepted its request.
-func (in *incoming) strangerSetting(tx *store.Tx) (string, error) {
-	note, _ := in.content.Body.Get("note")
-	text, _ := note.AsString()
-	if link, _, err := in.n.provenLink(tx, in.packet.From, text); err != nil || link != nil {
-		return admission.Open, err
-	}
-	return in.n.settingForStrangers(tx)
-}
-
 // settingForStrangers returns the contact setting for a stranger who has no link.
 func (n *Node) settingForStrangers(tx *store.Tx) (string, error) {
 	if opened, _, err := tx.CardOpened(); err != nil || opened {

@@ -50,3 +50,51 @@ func (n *Node) isValid(tx *store.Tx, k store.PeerPermit, now int64) (bool, error
 	held, err = n.heldPermit(tx, peer{id: k.Peer, pin: pin}, now)
 	return held != nil, err
 }
+
+// Standing is the state of the contact with one peer.
+type Standing struct {
+	State     admission.State
+	ExpiresAt int64 // when a pending row expires; otherwise 0
+	Described bool  // a descriptor is cached
+	PinUsable bool  // the peer has a valid signing key
+	Usable    bool  // packets may be encrypted to the descriptor
+	Held      PermitStanding
+	Issued    PermitStanding
+}
+
+// PermitStanding describes the newest permit in one direction.
+type PermitStanding struct {
+	ExpiresAt int64 // 0 if there is no permit
+	IssuedAt  int64
+	Valid     bool // it verifies now
+}
+
+// Standing returns the state of the contact with a peer. Code: storage_failed.
+func (n *Node) Standing(ctx context.Context, id string, now int64) (s Standing, err error) {
+	err = n.store.View(ctx, func(tx *store.Tx) error {
+		p, err := n.loadPeer(tx, id, now)
+		if err != nil {
+			return err
+		}
+		s = Standing{
+			State: p.state(), ExpiresAt: p.row.ExpiresAt, Described: p.agent != nil,
+			PinUsable: p.pin != nil && p.pin.Usable(now), Usable: p.usable(now),
+		}
+		if s.Held, err = n.permitStanding(tx, id, store.PermitHeld, now); err != nil {
+			return err
+		}
+		s.Issued, err = n.permitStanding(tx, id, store.PermitIssued, now)
+		return err
+	})
+	return s, err
+}
+
+func (n *Node) permitStanding(tx *store.Tx, id string, d store.PermitDirection, now int64) (s PermitStanding, err error) {
+	kept, ok, err := tx.Permit(id, d)
+	if err != nil || !ok {
+		return s, err
+	}
+	s.ExpiresAt, s.IssuedAt = kept.ExpiresAt, kept.IssuedAt
+	s.Valid, err = n.isValid(tx, store.PeerPermit{Peer: id, Direction: d, Permit: kept}, now)
+	return s, err
+}

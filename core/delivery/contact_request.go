@@ -396,3 +396,14 @@ func (n *Node) sendRejection(ctx context.Context, from, reason string, c *admiss
 	p.agent, p.pin = source, source.State()
 	return n.sendContact(ctx, contactPacket{to: p, permit: permit, kind: admission.Rejected, profile: c.Profile, note: reason}, now)
 }
+
+func (n *Node) admit(tx *store.Tx, id string, source wire.Value, permit *admission.Permit, now int64) error {
+	a, err := n.adopt(tx, id, source, now)
+	if err != nil {
+		return err
+	}
+	if err := permit.Verify(a.pin, id, n.id.ACEID(), now); err != nil {
+		return err
+	}
+	return n.hold(tx, id, a.pin, permit, now)
+}

@@ -130,27 +130,6 @@ func abandonFor(tx *store.Tx, id, reason string, now int64) (abandoned int, err 
 	return abandoned, nil
 }
 
-// endedBySender is [profile.State.EndContact]. It records no revocation, so the
-// accept rules apply if the peer asks for contact again.
-func (in *incoming) endedBySender(tx *store.Tx) error {
-	from := in.packet.From
-	if _, err := endContact(tx, from, audit.ContactRevokedByPeer, ReasonRevokedByPeer, in.now); err != nil {
-		return err
-	}
-	return forgetPermits(tx, from)
-}
-
-// refuseRevoked drops a recovery candidate whose proof was issued before its
-// contact was revoked.
-func (in *incoming) refuseRevoked(tx *store.Tx) error {
-	r, revoked, err := tx.Revocation(in.packet.From)
-	if err != nil || !revoked || in.recovery.proof.IssuedAt > r.IssuedUntil {
-		return err
-	}
-	in.candidate = true
-	return drop(fault.New(fault.NotPermitted, "the contact with the sender was revoked"))
-}
-
 // NotifyRevoked sends a revoked peer the first message of a profile, with an empty
 // body, and reports whether a relay accepted it. It sends nothing if the peer was
 // notified before, is blocked, has issued no valid permit or does not list the

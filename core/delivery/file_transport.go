@@ -28,11 +28,6 @@ func (p peer) firstRelay() string {
 	return p.agent.Relays[0]
 }
 
-// isOwnRelay reports whether the identity receives at a relay.
-func (n *Node) isOwnRelay(relay string) bool {
-	return relay != "" && (relay == n.home || slices.Contains(n.moreRelays, relay))
-}
-
 // sharedRelay returns the relay for uploads to the peer, or "". The identity's descriptor must
 // list it, because earlier releases download from no other. known is false if a descriptor is
 // missing.

@@ -2,7 +2,9 @@ package delivery
 
 import (
 	"context"
+	"errors"
 
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -40,4 +42,10 @@ type BatchNet interface {
 	// for an entry that is still to be posted. No entry is queued after a refused or
 	// skipped one for the same recipient.
 	PostBatch(ctx context.Context, relay string, entries []relayapi.SendEntry) []error
+}
+
+// isTransient reports whether a retry can help: err is a transient or local failure
+// (06#error-codes).
+func isTransient(err error) bool {
+	return err != nil && !errors.Is(err, context.Canceled) && fault.CodeOf(err).Retryable()
 }

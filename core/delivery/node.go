@@ -17,6 +17,9 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"runtime"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -223,4 +226,35 @@ func (n *Node) shares(profileID string, listed []descriptor.Profile) bool {
 		}
 	}
 	return false
+}
+
+// onAllCores calls do for each item and waits for the calls. A sequential node makes them
+// in order.
+func onAllCores[T any](n *Node, items []T, do func(T)) {
+	var next atomic.Int64
+	work := func() {
+		for i := next.Add(1); i <= int64(len(items)); i = next.Add(1) {
+			do(items[i-1])
+		}
+	}
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	if !n.sequential {
+		for range min(runtime.GOMAXPROCS(0), len(items)) - 1 {
+			workers.Go(work)
+		}
+	}
+	work()
+}
+
+// isOwnRelay reports whether the identity receives at a relay.
+func (n *Node) isOwnRelay(relay string) bool {
+	return relay != "" && (relay == n.home || slices.Contains(n.moreRelays, relay))
+}
+
+func (n *Node) checkOther(id string) error {
+	if !wire.IsACEID(id) || id == n.id.ACEID() {
+		return fault.New(fault.InvalidArgument, "%.80q is not the ACE ID of another agent", id)
+	}
+	return nil
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/proto/access"
 )
 
 // attempt is the state and result of one attempt (06#outbox-sender).
@@ -165,4 +167,48 @@ func (n *Node) sealAttempt(a *attempt) (err error) {
 		a.prekey, a.Permit = a.Packet.Prekey, a.permit.Raw()
 	}
 	return err
+}
+
+func (n *Node) viewAccess(ctx context.Context, stage access.Stage, m feature.Message, now int64) (d access.Decision, p peer, permit *admission.Permit, err error) {
+	err = n.store.View(ctx, func(tx *store.Tx) (err error) {
+		if p, err = n.loadPeer(tx, m.Peer, now); err != nil {
+			return err
+		}
+		d.Facts, permit, err = n.accessFacts(tx, p, stage, m, now)
+		return err
+	})
+	return access.Decide(d.Facts), p, permit, err
+}
+
+// findAccess finds the descriptor and the permit of an attempt (06#outbox-sender steps 1 and 3).
+// There is no fallback to the stranger path. A message that may not go stays on its retry schedule.
+func (n *Node) findAccess(ctx context.Context, a *attempt, findDescriptor func(context.Context, *attempt) error) error {
+	m := featureEntry(a.entry, wire.Value{})
+	d, p, permit, err := n.viewAccess(ctx, access.Attempt, m, a.now)
+	if err != nil {
+		return err
+	}
+	if d.Reason != access.OwnKeyEnded && d.Reason != access.Blocked {
+		if err := findDescriptor(ctx, a); err != nil {
+			return err
+		}
+		// A lookup can bring a sealed permit, or a new key that voids the held one.
+		if !d.Passes || p.pin != a.peer.pin {
+			if d, _, permit, err = n.viewAccess(ctx, access.Attempt, m, a.now); err != nil {
+				return err
+			}
+		}
+	}
+	switch {
+	case d.Passes:
+		a.permit = permit
+		return nil
+	case d.Reason == access.OwnKeyEnded:
+		a.reason = ReasonNoIdentity
+	case d.Reason == access.Blocked:
+		a.reason = ReasonBlocked
+	default:
+		a.reason = ReasonNoPermit
+	}
+	return d.Err()
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/core/wire"
 )
 
 // Unposted is a sealed packet that no relay has accepted: every relay of its recipient
@@ -62,28 +61,4 @@ func (n *Node) Reseal(ctx context.Context, messageID string, now int64) (Unposte
 		return Unposted{}, err
 	}
 	return n.unpostedOf(a), nil
-}
-
-// ReceiveDirect runs steps 1 to 10 of 06#receive-pipeline for a packet that did not
-// come from the relay inbox. It may run concurrently with a [Reading]: steps 9 and
-// 10 are one transaction, so only one copy of a message is delivered.
-//
-// A packet that ends in retry or hold is forgotten. No fetch is counted, and the
-// sender's next attempt replaces the packet.
-//
-// The caller runs step 11 by calling answer, which may wait for relays. answer makes
-// one attempt and does nothing if no receipt is due. It is nil only with an error.
-func (n *Node) ReceiveDirect(ctx context.Context, p wire.Value, now int64) (r Result, answer func(context.Context), err error) {
-	in := &incoming{n: n, now: now, jobs: n.newDispatcher()}
-	if err := in.conclude(ctx, in.run(ctx, p)); err != nil {
-		return in.result, nil, err
-	}
-	// After a failure, the sender's next copy is a duplicate and gets a new receipt.
-	return in.result, func(ctx context.Context) {
-		if in.replyDue() {
-			_ = in.replyAccepted(ctx)
-		} else {
-			in.submitReceipt(ctx) // waits for it
-		}
-	}, nil
 }

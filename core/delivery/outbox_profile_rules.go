@@ -44,56 +44,6 @@ func (n *Node) sendEvent(entry store.OutboxEntry) profile.Event {
 	}
 }
 
-// checkRule is the first half of step 10 for a message: the busy-thread check, then the
-// type's rule (06#receive-pipeline).
-//
-// It skips a message that is already stored, which can arrive again after the seen
-// store has evicted it. That message has passed once, and would now be checked against
-// the state that it has itself changed.
-func (in *incoming) checkRule(tx *store.Tx) error {
-	rule, ok := in.n.profiles.Rule(in.content.Type)
-	if !ok {
-		return nil
-	}
-	if stored, err := in.isStored(tx); err != nil || stored {
-		return err
-	}
-	if err := in.n.checkBusy(tx, in.packet.From, in.content.ThreadID, in.now); err != nil {
-		return refusal(err)
-	}
-	return refusal(rule.Check(in.n.ruleState(tx, in.content.Type, in.state, in.now), in.event(), in.content.Body))
-}
-
-// refusal turns thread_busy and a rule's permanent codes into a reject. Any other error
-// means that the state could not be read. It is returned unchanged, so that the packet
-// is processed again.
-func refusal(err error) error {
-	switch code := fault.CodeOf(err); {
-	case code == "", code.Retryable() && code != fault.ThreadBusy:
-		return err
-	}
-	return reject(err)
-}
-
-// commitRule commits a received message to its profile rule, in the same transaction as
-// the delivery record (step 10).
-func (in *incoming) commitRule(tx *store.Tx) error {
-	rule, ok := in.n.profiles.Rule(in.content.Type)
-	if !ok {
-		return nil
-	}
-	state := in.n.ruleState(tx, in.content.Type, in.state, in.now)
-	state.EndContact = func() error { return in.endedBySender(tx) }
-	return rule.Commit(state, in.event(), in.content.Body)
-}
-
-func (in *incoming) event() profile.Event {
-	return profile.Event{
-		Direction: profile.Receive, From: in.packet.From, To: in.packet.To, MessageID: in.packet.MessageID,
-		Timestamp: in.packet.Timestamp, Type: in.content.Type, ThreadID: in.content.ThreadID,
-	}
-}
-
 // ruleState returns the state that a message type's rule may access in tx. sender is
 // the log that authenticates the packet, or nil when sending.
 func (n *Node) ruleState(tx *store.Tx, messageType string, sender *kel.State, now int64) profile.State {

@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
@@ -138,4 +139,11 @@ func (b enqueueBatch) each(ctx context.Context, transact func(context.Context, f
 	for _, q := range rest.undecided() {
 		q.Err = err
 	}
+}
+
+// ErrOtherContent reports that a request ID was repeated with another message.
+var ErrOtherContent = errors.New("different content")
+
+func errOtherContent(requestID, earlierID string) error {
+	return fault.Wrap(fault.InvalidArgument, fmt.Errorf("the request ID %.80q was already used for message %s, which has %w", requestID, earlierID, ErrOtherContent))
 }

@@ -29,19 +29,6 @@ func (n *Node) mayResend(e store.OutboxEntry) bool {
 	return e.State == store.Rejected && e.RemoteCode == string(fault.UnknownPrekey) && !e.Control && e.Type != file.ID && !governed
 }
 
-// noteUndecrypted records a message that a receipt has just settled, if it is to be sent again.
-func (in *incoming) noteUndecrypted(tx *store.Tx, e store.OutboxEntry) error {
-	if !in.n.mayResend(e) {
-		return nil
-	}
-	p, err := in.n.loadPeer(tx, e.Peer, in.now)
-	if err != nil || p.agent == nil {
-		return err
-	}
-	in.n.resendChecks.add(e.Peer, in.now) // the receipt has caused a lookup
-	return tx.AddUndecrypted(e.MessageID, p.agent.IssuedAt, maxResends)
-}
-
 // UndecryptedPeers returns the peers for [Node.Resend]. Code: storage_failed.
 func (n *Node) UndecryptedPeers(ctx context.Context) (peers []string, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {

@@ -178,56 +178,10 @@ func (n *Node) recordSender(tx *store.Tx, entry store.OutboxEntry, now int64) er
 	return n.count(tx, subjectOf(entry), sender.IsAutomatic(), now)
 }
 
-// withholdsType reports whether the policy quarantines an incoming message. A rule that
-// cannot be applied also quarantines it, and code is then set. That is the safe choice,
-// because a quarantined message can still be released.
-func (in *incoming) withholdsType(tx *store.Tx, messageType string) (withheld bool, code fault.Code, err error) {
-	names := in.n.names(tx, feature.Message{Peer: in.packet.From, Type: messageType, ThreadID: in.content.ThreadID})
-	decision, err := in.n.policy().Decide(policy.In, in.packet.From, messageType, names)
-	if code := fault.CodeOf(err); code == fault.InvalidArgument {
-		return true, code, nil
-	}
-	if second := in.n.second.Load(); second != nil && err == nil && decision.Do != policy.Deny {
-		decision, err = (*second)().Decide(policy.In, in.packet.From, messageType, names)
-		if errors.Is(err, fault.InvalidArgument) {
-			return false, "", nil // such a policy will not be put in force
-		}
-	}
-	return decision.Do == policy.Deny, "", err
-}
-
 // AlsoWithhold quarantines the incoming messages that a second policy denies. What an
 // agent or a handler sends must also pass that policy. saved is called for each message,
 // inside its transaction.
 func (n *Node) AlsoWithhold(saved func() policy.Policy) { n.second.Store(&saved) }
-
-// withhold quarantines a message. The sender sees it as delivered: the policy is not
-// part of 06#receive-pipeline, and a rejection would reveal it. The message is stored
-// and deduplicated as usual, and its profile rule commits, so that both sides of a
-// thread agree.
-//
-// The message does not count toward the inbox capacity, so that a denied peer cannot
-// fill the inbox. If the quarantine is full, the evicted message is logged.
-func (in *incoming) withhold(tx *store.Tx, m store.Message, code fault.Code) error {
-	shown, err := tx.HasMessage(m.Peer, m.MessageID)
-	if err != nil || shown {
-		return err // delivered earlier, and since evicted from the seen store
-	}
-	if err := tx.AddAudit(store.Audit{At: in.now, Event: audit.MessageWithheld, Code: string(code), Peer: m.Peer, MessageID: m.MessageID}); err != nil {
-		return err
-	}
-	in.result.Withheld = &m
-	gone, err := tx.AddWithheld(m)
-	if err == nil {
-		err = in.n.features.Withhold(tx, featureMessage(m, in.content.Body), in.now)
-	}
-	if err != nil || gone == nil {
-		return err
-	}
-	return tx.AddAudit(store.Audit{
-		At: in.now, Event: audit.QuarantineDropped, Code: string(fault.ReceiverCapacity), Peer: gone.Peer, MessageID: gone.MessageID, Count: 1,
-	})
-}
 
 // Release moves a quarantined message to the end of the inbox.
 //

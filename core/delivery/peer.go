@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"context"
-	"errors"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/descriptor"
@@ -10,7 +9,6 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/proto/access"
 )
 
 // peer is the stored state of one peer.
@@ -159,10 +157,6 @@ func (n *Node) heldPermit(tx *store.Tx, p peer, now int64) (*admission.Permit, e
 	return permit, nil
 }
 
-// ErrClockBehind means that an operation failed because an object in the store or at a
-// relay is dated ahead of the local clock.
-var ErrClockBehind = access.ErrClockBehind
-
 // hold stores a permit that was verified under pin, unless a newer valid one is held.
 func (n *Node) hold(tx *store.Tx, id string, pin *kel.State, permit *admission.Permit, now int64) error {
 	held, err := n.heldPermit(tx, peer{id: id, pin: pin}, now)
@@ -255,10 +249,4 @@ func (n *Node) recordIssued(ctx context.Context, id string, permit *admission.Pe
 		return nil
 	}
 	return n.store.Update(ctx, func(tx *store.Tx) error { return n.issued(tx, id, permit, now) })
-}
-
-// isTransient reports whether a retry can help: err is a transient or local failure
-// (06#error-codes).
-func isTransient(err error) bool {
-	return err != nil && !errors.Is(err, context.Canceled) && fault.CodeOf(err).Retryable()
 }

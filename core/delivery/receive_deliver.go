@@ -10,7 +10,6 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/proto/fileoffer"
 )
 
@@ -247,119 +246,15 @@ func (in *incoming) noteContradiction(tx *store.Tx, e store.OutboxEntry) error {
 	return noteMessage(tx, audit.MessageContradicted, e.Peer, e.MessageID, in.now)
 }
 
-// processContact applies 05#flow to a verified contact packet.
-func (in *incoming) processContact(tx *store.Tx) error {
-	row, _, err := tx.Contact(in.packet.From, in.now)
-	if err != nil {
+// noteUndecrypted records a message that a receipt has just settled, if it is to be sent again.
+func (in *incoming) noteUndecrypted(tx *store.Tx, e store.OutboxEntry) error {
+	if !in.n.mayResend(e) {
+		return nil
+	}
+	p, err := in.n.loadPeer(tx, e.Peer, in.now)
+	if err != nil || p.agent == nil {
 		return err
 	}
-	_, revoked, err := tx.Revocation(in.packet.From)
-	if err != nil {
-		return err
-	}
-	state := admission.State(row.State)
-	if state == admission.Blocked {
-		return drop(fault.New(fault.NotPermitted, "sender is blocked"))
-	}
-	if handled, err := in.processPairing(tx, row); handled || err != nil {
-		return err
-	}
-	same := row.Profile == in.contact.Profile
-	switch kind := in.contact.Kind; {
-	case kind == admission.Request && (state == admission.Admitted || !revoked && in.acceptedByRule()):
-		in.accept = true
-		return in.admit(tx, row)
-	case kind == admission.Request:
-		return in.holdRequest(tx)
-	case kind == admission.Accepted && (state == admission.Admitted || state == admission.Pending && same):
-		return in.admit(tx, row)
-	case kind == admission.Rejected && state == admission.Pending && same:
-		in.result.Contact = &store.Contact{Peer: in.packet.From, Profile: row.Profile}
-		if err := note(tx, audit.ContactDeclined, in.packet.From, in.now); err != nil {
-			return err
-		}
-		if err := tx.SetDeclineReason(in.packet.From, declineReason(in.contact.Note)); err != nil {
-			return err
-		}
-		return tx.DeleteContact(in.packet.From)
-	case kind == admission.Rejected && state == admission.Admitted: // it has forgotten this identity
-		return tx.StopReconnecting(in.packet.From, in.now)
-	}
-	return nil // any other reply is ignored
-}
-
-// acceptedByRule reports whether acceptProfiles lists the request's profile with the
-// installed digest (05#flow step 2). An earlier step has checked that the requester
-// lists the same digest.
-func (in *incoming) acceptedByRule() bool {
-	digest, ok := in.n.owner.Load().accept[in.contact.Profile]
-	own, installed := in.n.profiles.Profile(in.contact.Profile)
-	return ok && installed && digest == own.Digest
-}
-
-// admit pins the source, stores its permit and records the sender as admitted (05#flow
-// steps 3 and 4). An admitted sender keeps its row.
-func (in *incoming) admit(tx *store.Tx, row store.Contact) error {
-	if err := in.n.admit(tx, in.packet.From, in.contact.Source, in.permit, in.now); err != nil {
-		return err
-	}
-	if err := in.recordAdmitted(tx, row); err != nil || !in.accept {
-		return err
-	}
-	if err := tx.DeleteRequest(in.packet.From); err != nil {
-		return err
-	}
-	return tx.SetPendingReply(in.packet.From, in.contact.Profile)
-}
-
-func (in *incoming) recordAdmitted(tx *store.Tx, row store.Contact) error {
-	if row.State == string(admission.Admitted) {
-		return tx.ClearUnanswered(row.Peer)
-	}
-	row = store.Contact{Peer: in.packet.From, State: string(admission.Admitted), Profile: in.contact.Profile, Since: in.now}
-	in.result.Contact = &row
-	if in.accept {
-		if err := note(tx, audit.ContactRequestAccepted, row.Peer, in.now); err != nil {
-			return err
-		}
-	}
-	if err := note(tx, audit.ContactAdmitted, row.Peer, in.now); err != nil {
-		return err
-	}
-	return tx.SetContact(row)
-}
-
-func (n *Node) admit(tx *store.Tx, id string, source wire.Value, permit *admission.Permit, now int64) error {
-	a, err := n.adopt(tx, id, source, now)
-	if err != nil {
-		return err
-	}
-	if err := permit.Verify(a.pin, id, n.id.ACEID(), now); err != nil {
-		return err
-	}
-	return n.hold(tx, id, a.pin, permit, now)
-}
-
-// holdRequest holds a contact request for a decision, within the bounds of
-// 05#flow step 2.
-func (in *incoming) holdRequest(tx *store.Tx) error {
-	q := store.Request{Peer: in.packet.From, Body: in.content.Body.Canonical(), ReceivedAt: in.now}
-	in.result.Request = &q
-	kept, err := tx.RequestHeads(0)
-	if err != nil {
-		return err
-	}
-	held := make([]admission.HeldRequest, len(kept))
-	for i, k := range kept {
-		held[i] = admission.HeldRequest{From: k.Peer, ReceivedAt: k.ReceivedAt}
-	}
-	for _, leaving := range admission.Hold(held, q.Peer, q.ReceivedAt) {
-		if err := tx.DeleteRequest(leaving.From); err != nil {
-			return err
-		}
-	}
-	if err := note(tx, audit.ContactRequestHeld, q.Peer, q.ReceivedAt); err != nil {
-		return err
-	}
-	return tx.AddRequest(q)
+	in.n.resendChecks.add(e.Peer, in.now) // the receipt has caused a lookup
+	return tx.AddUndecrypted(e.MessageID, p.agent.IssuedAt, maxResends)
 }

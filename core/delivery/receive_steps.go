@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/packet"
@@ -35,73 +34,6 @@ func (in *incoming) loadSender(ctx context.Context) (err error) {
 	return in.view(ctx, func(tx *store.Tx) error {
 		in.sender, err = in.loadPeer(tx)
 		return err
-	})
-}
-
-// refreshPin is step 3. It reports whether the pin cannot authenticate the packet: the
-// pin is missing, it is still behind after a refresh, or the refresh failed
-// permanently.
-func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
-	if in.sender.pin == nil {
-		return true, nil
-	}
-	if !in.isBehind(in.sender.pin) {
-		return false, nil
-	}
-	if in.tx != nil {
-		return false, errNeedsNetwork
-	}
-	if err := in.claimRefresh(ctx); err != nil {
-		return false, err
-	}
-	p, err := in.refreshed(ctx)
-	switch {
-	case isTransient(err):
-		return false, in.awaitPin(err)
-	case err != nil:
-		// The pin may have moved although no descriptor was usable.
-		return true, in.loadSender(ctx)
-	}
-	in.sender = p
-	return in.isBehind(p.pin), nil
-}
-
-// refreshed looks up the sender and returns it with the new descriptor.
-func (in *incoming) refreshed(ctx context.Context) (peer, error) {
-	n, before, now := in.n, in.sender, in.now
-	jobs, seq := in.jobs, in.packet.Signature.Seq
-	var after peer
-	_, err := jobs.call(ctx, "lookup "+before.id, func(ctx context.Context) (err error) {
-		after, err = n.refreshedTo(ctx, before, seq, now)
-		if err == nil && before.pin != nil && after.pin.LastHash() != before.pin.LastHash() {
-			jobs.noteRepinned(before.id)
-		}
-		return err
-	})
-	if err != nil {
-		return before, err
-	}
-	return after, nil
-}
-
-// isBehind reports whether the packet names a delegation newer than the pinned
-// one.
-func (in *incoming) isBehind(pin *kel.State) bool {
-	d := pin.Delegated()
-	return d == nil || in.packet.Signature.Seq > d.Seq
-}
-
-// claimRefresh allows one refresh per sender and PIN_REFRESH_INTERVAL_SECONDS.
-func (in *incoming) claimRefresh(ctx context.Context) error {
-	return in.n.store.Update(ctx, func(tx *store.Tx) error {
-		at, ok, err := tx.PinRefreshed(in.packet.From)
-		if err != nil {
-			return err
-		}
-		if since := in.now - at; ok && since >= 0 && since < wire.PinRefreshIntervalSeconds {
-			return in.awaitPin(fault.New(fault.FetchFailed, "the pin of %s was refreshed %d s ago", in.packet.From, since))
-		}
-		return tx.SetPinRefreshed(in.packet.From, in.now)
 	})
 }
 
@@ -248,75 +180,6 @@ func (in *incoming) receiptAsksForDescriptor(ctx context.Context) (asks bool, er
 		return nil
 	})
 	return asks, err
-}
-
-// authenticateContact authenticates a contact candidate (06#receive-pipeline). Its
-// source must be a valid PublishedAgent that names the sender and agrees with the
-// sender's pin, if any. The packet's signature must verify under the source's log.
-func (in *incoming) authenticateContact(ctx context.Context) error {
-	var setting string
-	err := in.view(ctx, func(tx *store.Tx) (err error) {
-		setting, err = in.strangerSetting(tx)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	sender := in.sender.state()
-	if !admission.IsContactCandidate(sender, setting, in.content.Type, in.content.Body) {
-		return drop(fault.New(fault.NotPermitted, "the sender has no pinned log that authenticates the packet"))
-	}
-	if in.contact, err = admission.DecodeContact(in.content.Body); err != nil {
-		return drop(err)
-	}
-	if sender == admission.Stranger {
-		if err := in.contact.CheckStrangerSource(); err != nil {
-			return drop(err)
-		}
-	}
-	if err := in.verifyContactSource(); err != nil {
-		return err
-	}
-	if err := in.verifySignature(in.state); err != nil {
-		return err
-	}
-	return in.verifyContactPermit()
-}
-
-// checkContact verifies the contact packet of a pinned sender
-// (05#contact-requests).
-func (in *incoming) checkContact() (err error) {
-	if in.contact, err = admission.DecodeContact(in.content.Body); err != nil {
-		return drop(err)
-	}
-	if err := in.verifyContactSource(); err != nil {
-		return err
-	}
-	return in.verifyContactPermit()
-}
-
-func (in *incoming) verifyContactSource() (err error) {
-	o := in.n.verify
-	o.Pin = in.sender.pin
-	if in.source, err = in.contact.VerifySource(in.packet.From, in.now, o); err != nil {
-		return drop(err)
-	}
-	_, in.state, err = kel.Reconcile(in.sender.pin, in.source.State())
-	if err != nil {
-		return drop(err)
-	}
-	return nil
-}
-
-func (in *incoming) verifyContactPermit() (err error) {
-	in.permit, err = in.contact.VerifyPermit(in.state, in.packet.From, in.n.id.ACEID(), in.now)
-	if err != nil {
-		return drop(err)
-	}
-	if !in.n.shares(in.contact.Profile, in.source.Profiles) {
-		return drop(fault.New(fault.InvalidBody, "body.profile: %.80q is not shared with an equal digest", in.contact.Profile))
-	}
-	return nil
 }
 
 // seen returns the packet's entry for the seen store.

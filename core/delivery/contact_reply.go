@@ -13,16 +13,6 @@ import (
 // a relay accepts a reply. That refresh is a new reply, because a requester that is still
 // pending would hold a request for its owner's decision (05#flow step 2).
 
-// replyAccepted answers a request that step 10 accepted. It fails only if ctx is done.
-func (in *incoming) replyAccepted(ctx context.Context) error {
-	n, now := in.n, in.now
-	if p, err := n.viewPeer(ctx, in.packet.From, now); err == nil {
-		reply := contactPacket{to: p, permit: in.permit, kind: admission.Accepted, profile: in.contact.Profile}
-		_, _ = in.jobs.call(ctx, "reply "+p.id, func(ctx context.Context) error { return n.sendReply(ctx, reply, now) })
-	}
-	return ctx.Err()
-}
-
 // sendReply sends a pending reply. It stays pending after a transient failure or a cancellation.
 func (n *Node) sendReply(ctx context.Context, reply contactPacket, now int64) error {
 	err := n.sendContact(ctx, reply, now)

@@ -1,0 +1,132 @@
+package delivery
+
+import (
+	"errors"
+
+	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/policy"
+	"github.com/ace-toolkit/ace/core/profile"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/feature"
+	"github.com/ace-toolkit/ace/internal/proto/access"
+)
+
+// decideSender is the decision for a packet before its content is known (06#receive-pipeline step 2).
+func (in *incoming) decideSender() access.Decision {
+	return access.Decide(access.Facts{Stage: access.Receive, Peer: in.packet.From, State: in.sender.state()})
+}
+
+// checkAccess is the decision for an authenticated message or file, in step 10.
+func (in *incoming) checkAccess(tx *store.Tx) error {
+	m := feature.Message{ID: in.packet.MessageID, Peer: in.packet.From, Type: in.content.Type, ThreadID: in.content.ThreadID, Body: in.content.Body, SentAt: in.packet.Timestamp}
+	o, err := in.n.features.Obstacle(tx, feature.Passage{Message: m, Incoming: true, Connected: true}, in.now)
+	if err != nil {
+		return err
+	}
+	f := access.Facts{Stage: access.Receive, Peer: m.Peer, State: in.sender.state(), Feature: access.Obstacle(o)}
+	if in.recovery != nil { // it has just been admitted again
+		f.State = admission.Admitted
+	}
+	if d := access.Decide(f); !d.Passes {
+		return reject(d.Err())
+	}
+	return nil
+}
+
+// checkRule is the first half of step 10 for a message: the busy-thread check, then the
+// type's rule (06#receive-pipeline).
+//
+// It skips a message that is already stored, which can arrive again after the seen
+// store has evicted it. That message has passed once, and would now be checked against
+// the state that it has itself changed.
+func (in *incoming) checkRule(tx *store.Tx) error {
+	rule, ok := in.n.profiles.Rule(in.content.Type)
+	if !ok {
+		return nil
+	}
+	if stored, err := in.isStored(tx); err != nil || stored {
+		return err
+	}
+	if err := in.n.checkBusy(tx, in.packet.From, in.content.ThreadID, in.now); err != nil {
+		return refusal(err)
+	}
+	return refusal(rule.Check(in.n.ruleState(tx, in.content.Type, in.state, in.now), in.event(), in.content.Body))
+}
+
+// refusal turns thread_busy and a rule's permanent codes into a reject. Any other error
+// means that the state could not be read. It is returned unchanged, so that the packet
+// is processed again.
+func refusal(err error) error {
+	switch code := fault.CodeOf(err); {
+	case code == "", code.Retryable() && code != fault.ThreadBusy:
+		return err
+	}
+	return reject(err)
+}
+
+// commitRule commits a received message to its profile rule, in the same transaction as
+// the delivery record (step 10).
+func (in *incoming) commitRule(tx *store.Tx) error {
+	rule, ok := in.n.profiles.Rule(in.content.Type)
+	if !ok {
+		return nil
+	}
+	state := in.n.ruleState(tx, in.content.Type, in.state, in.now)
+	state.EndContact = func() error { return in.endedBySender(tx) }
+	return rule.Commit(state, in.event(), in.content.Body)
+}
+
+func (in *incoming) event() profile.Event {
+	return profile.Event{
+		Direction: profile.Receive, From: in.packet.From, To: in.packet.To, MessageID: in.packet.MessageID,
+		Timestamp: in.packet.Timestamp, Type: in.content.Type, ThreadID: in.content.ThreadID,
+	}
+}
+
+// withholdsType reports whether the policy quarantines an incoming message. A rule that
+// cannot be applied also quarantines it, and code is then set. That is the safe choice,
+// because a quarantined message can still be released.
+func (in *incoming) withholdsType(tx *store.Tx, messageType string) (withheld bool, code fault.Code, err error) {
+	names := in.n.names(tx, feature.Message{Peer: in.packet.From, Type: messageType, ThreadID: in.content.ThreadID})
+	decision, err := in.n.policy().Decide(policy.In, in.packet.From, messageType, names)
+	if code := fault.CodeOf(err); code == fault.InvalidArgument {
+		return true, code, nil
+	}
+	if second := in.n.second.Load(); second != nil && err == nil && decision.Do != policy.Deny {
+		decision, err = (*second)().Decide(policy.In, in.packet.From, messageType, names)
+		if errors.Is(err, fault.InvalidArgument) {
+			return false, "", nil // such a policy will not be put in force
+		}
+	}
+	return decision.Do == policy.Deny, "", err
+}
+
+// withhold quarantines a message. The sender sees it as delivered: the policy is not
+// part of 06#receive-pipeline, and a rejection would reveal it. The message is stored
+// and deduplicated as usual, and its profile rule commits, so that both sides of a
+// thread agree.
+//
+// The message does not count toward the inbox capacity, so that a denied peer cannot
+// fill the inbox. If the quarantine is full, the evicted message is logged.
+func (in *incoming) withhold(tx *store.Tx, m store.Message, code fault.Code) error {
+	shown, err := tx.HasMessage(m.Peer, m.MessageID)
+	if err != nil || shown {
+		return err // delivered earlier, and since evicted from the seen store
+	}
+	if err := tx.AddAudit(store.Audit{At: in.now, Event: audit.MessageWithheld, Code: string(code), Peer: m.Peer, MessageID: m.MessageID}); err != nil {
+		return err
+	}
+	in.result.Withheld = &m
+	gone, err := tx.AddWithheld(m)
+	if err == nil {
+		err = in.n.features.Withhold(tx, featureMessage(m, in.content.Body), in.now)
+	}
+	if err != nil || gone == nil {
+		return err
+	}
+	return tx.AddAudit(store.Audit{
+		At: in.now, Event: audit.QuarantineDropped, Code: string(fault.ReceiverCapacity), Peer: gone.Peer, MessageID: gone.MessageID, Count: 1,
+	})
+}
