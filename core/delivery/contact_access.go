@@ -6,6 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -18,7 +19,7 @@ import (
 // Access is for ace's own front ends. It returns the decision for a text to or from a peer.
 // Code: storage_failed.
 func (n *Node) Access(tx *store.Tx, id string, stage access.Stage, now int64) (access.Decision, error) {
-	p, err := n.loadPeer(tx, id, now)
+	p, err := n.peers.Load(tx, id, now)
 	if err != nil {
 		return access.Decision{}, err
 	}
@@ -31,12 +32,12 @@ func (n *Node) Access(tx *store.Tx, id string, stage access.Stage, now int64) (a
 
 // accessFacts also returns the peer's permit, if that is valid. Every message passes through
 // here, so it reads the details of a contact only if the contact is incomplete.
-func (n *Node) accessFacts(tx *store.Tx, p peer, stage access.Stage, m feature.Message, now int64) (f access.Facts, permit *admission.Permit, err error) {
-	f = access.Facts{Stage: stage, Peer: p.id, State: p.state(), KeyEnded: !n.id.State().Usable(now), Held: access.PermitValid, Described: p.agent != nil}
-	if permit, err = n.heldPermit(tx, p, now); err != nil {
+func (n *Node) accessFacts(tx *store.Tx, p peers.Peer, stage access.Stage, m feature.Message, now int64) (f access.Facts, permit *admission.Permit, err error) {
+	f = access.Facts{Stage: stage, Peer: p.ID, State: p.State(), KeyEnded: !n.id.State().Usable(now), Held: access.PermitValid, Described: p.Agent != nil}
+	if permit, err = n.peers.HeldPermit(tx, p, now); err != nil {
 		return f, nil, err
 	}
-	complete := permit != nil && p.agent != nil && f.State == admission.Admitted
+	complete := permit != nil && p.Agent != nil && f.State == admission.Admitted
 	if !complete || stage == access.Expect {
 		if err := n.readContactFacts(tx, p, &f, now); err != nil {
 			return f, nil, err
@@ -53,26 +54,26 @@ func (n *Node) accessFacts(tx *store.Tx, p peer, stage access.Stage, m feature.M
 	return f, permit, err
 }
 
-func (n *Node) readContactFacts(tx *store.Tx, p peer, f *access.Facts, now int64) error {
-	held, err := n.permitStanding(tx, p.id, store.PermitHeld, now)
+func (n *Node) readContactFacts(tx *store.Tx, p peers.Peer, f *access.Facts, now int64) error {
+	held, err := n.permitStanding(tx, p.ID, store.PermitHeld, now)
 	if err != nil {
 		return err
 	}
-	issued, err := n.permitStanding(tx, p.id, store.PermitIssued, now)
+	issued, err := n.permitStanding(tx, p.ID, store.PermitIssued, now)
 	if err != nil {
 		return err
 	}
 	f.Held, f.Issued = held.condition(now), issued.condition(now)
 	// The permit in a request is recorded as issued only when a relay accepts it.
-	f.RequestUnsent = f.State == admission.Pending && issued.IssuedAt < p.row.ExpiresAt-wire.OfflineWindowSeconds
+	f.RequestUnsent = f.State == admission.Pending && issued.IssuedAt < p.Contact.ExpiresAt-wire.OfflineWindowSeconds
 	f.Reconnect, f.LogTooLong = n.reconnect, len(n.id.State().Events()) > wire.MaxStrangerKELEvents
-	if _, f.Revoked, err = tx.Revocation(p.id); err != nil {
+	if _, f.Revoked, err = tx.Revocation(p.ID); err != nil {
 		return err
 	}
-	if _, f.RequestWaiting, err = tx.Request(p.id, now-wire.ContactRequestTTLSeconds); err != nil {
+	if _, f.RequestWaiting, err = tx.Request(p.ID, now-wire.ContactRequestTTLSeconds); err != nil {
 		return err
 	}
-	until, err := tx.ReconnectUntil(p.id)
+	until, err := tx.ReconnectUntil(p.ID)
 	if err != nil {
 		return err
 	}
@@ -84,7 +85,7 @@ func (n *Node) readContactFacts(tx *store.Tx, p peer, f *access.Facts, now int64
 		}
 		f.Open = setting == admission.Open
 	}
-	stored, _, err := tx.Card(p.id)
+	stored, _, err := tx.Card(p.ID)
 	if err != nil || len(stored.Raw) == 0 {
 		return err
 	}

@@ -50,17 +50,17 @@ func (n *Node) Invite(ctx context.Context, id string, agent wire.Value, lifetime
 		if err := n.choose(tx, id, true, now); err != nil {
 			return err
 		}
-		return n.issued(tx, id, permit, now)
+		return n.peers.RecordIssued(tx, id, permit, now)
 	})
-	return i, n.noteConflict(ctx, id, err, now)
+	return i, n.peers.NoteConflict(ctx, id, err, now)
 }
 
 func (n *Node) pinInvitee(tx *store.Tx, id string, agent wire.Value, now int64) error {
 	if agent.Kind() != wire.Null {
-		_, err := n.adopt(tx, id, agent, now)
+		_, err := n.peers.Adopt(tx, id, agent, now)
 		return err
 	}
-	pin, err := n.loadPin(tx, id, now)
+	pin, err := n.peers.LoadPin(tx, id, now)
 	if err == nil && pin == nil {
 		err = fault.New(fault.UnknownPeer, "%s has not been looked up yet", id)
 	}
@@ -100,17 +100,17 @@ func (n *Node) Import(ctx context.Context, i *admission.Invitation, now int64) (
 		return "", fault.New(fault.InvalidAuthorization, "invitation.agent: names %.80q, which is not another agent", inviter)
 	}
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		a, err := n.adopt(tx, inviter, i.Agent, now)
+		a, err := n.peers.Adopt(tx, inviter, i.Agent, now)
 		if err != nil {
 			return err
 		}
-		if err := i.Permit.Verify(a.pin, inviter, n.id.ACEID(), now); err != nil {
+		if err := i.Permit.Verify(a.Pin, inviter, n.id.ACEID(), now); err != nil {
 			return fault.Wrapf(fault.InvalidAuthorization, err, "invitation.permit")
 		}
 		if err := n.choose(tx, inviter, true, now); err != nil {
 			return err
 		}
-		return n.hold(tx, inviter, a.pin, i.Permit, now)
+		return n.peers.HoldPermit(tx, inviter, a.Pin, i.Permit, now)
 	})
-	return inviter, n.noteConflict(ctx, inviter, err, now)
+	return inviter, n.peers.NoteConflict(ctx, inviter, err, now)
 }

@@ -395,16 +395,6 @@ func (n *Node) pairingPeers(tx *store.Tx, now int64) (peers []string, err error)
 	return peers, err
 }
 
-// ImportAt pins the descriptor that a relay serves for a peer which is not known yet.
-// Codes: those of [Node.Lookup].
-func (n *Node) ImportAt(ctx context.Context, relay, id string, now int64) (Found, error) {
-	p, err := n.viewPeer(ctx, id, now)
-	if err != nil {
-		return Found{}, err
-	}
-	return n.lookupAt(ctx, relay, p, now)
-}
-
 // A room's link has several places. Each holder who takes one gets a pairing of its own, with
 // the link's secret, which then goes through the states of an ordinary link.
 

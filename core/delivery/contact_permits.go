@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -39,15 +40,15 @@ func (n *Node) Permits(ctx context.Context, now int64) (list []KeptPermit, err e
 
 func (n *Node) isValid(tx *store.Tx, k store.PeerPermit, now int64) (bool, error) {
 	if k.Direction == store.PermitIssued {
-		permit, err := n.loadPermit(tx, k.Peer, store.PermitIssued)
+		permit, err := n.peers.LoadPermit(tx, k.Peer, store.PermitIssued)
 		return err == nil && permit.Verify(n.id.State(), n.id.ACEID(), k.Peer, now) == nil, err
 	}
-	pin, err := n.loadPin(tx, k.Peer, now)
+	pin, err := n.peers.LoadPin(tx, k.Peer, now)
 	if err != nil {
 		return false, err
 	}
 	var held *admission.Permit
-	held, err = n.heldPermit(tx, peer{id: k.Peer, pin: pin}, now)
+	held, err = n.peers.HeldPermit(tx, peers.Peer{ID: k.Peer, Pin: pin}, now)
 	return held != nil, err
 }
 
@@ -72,13 +73,13 @@ type PermitStanding struct {
 // Standing returns the state of the contact with a peer. Code: storage_failed.
 func (n *Node) Standing(ctx context.Context, id string, now int64) (s Standing, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		p, err := n.loadPeer(tx, id, now)
+		p, err := n.peers.Load(tx, id, now)
 		if err != nil {
 			return err
 		}
 		s = Standing{
-			State: p.state(), ExpiresAt: p.row.ExpiresAt, Described: p.agent != nil,
-			PinUsable: p.pin != nil && p.pin.Usable(now), Usable: p.usable(now),
+			State: p.State(), ExpiresAt: p.Contact.ExpiresAt, Described: p.Agent != nil,
+			PinUsable: p.Pin != nil && p.Pin.Usable(now), Usable: p.Usable(now),
 		}
 		if s.Held, err = n.permitStanding(tx, id, store.PermitHeld, now); err != nil {
 			return err

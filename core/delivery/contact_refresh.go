@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 )
@@ -24,18 +25,6 @@ func renewal(now int64) store.Renewal {
 	return store.Renewal{Now: now, IssuedBy: now - renewEvery, EndsBy: now + renewAhead}
 }
 
-// delegation returns the event hash of the identity's current delegation, or "". The
-// seq would be ambiguous, because a recovery reuses it for another event
-// (01#rotation-and-recovery).
-func (n *Node) delegation() string {
-	state := n.id.State()
-	d := state.Delegated()
-	if d == nil {
-		return ""
-	}
-	return state.Events()[d.Seq].Hash
-}
-
 // RefreshesDue returns the admitted peers that should be sent a contact request. A peer
 // is due one if it has no permit under the current delegation (05#delivery-permits), or
 // if it may still encrypt to a lost prekey (see [RotatePublished]). It is due one daily
@@ -49,7 +38,7 @@ func (n *Node) RefreshesDue(ctx context.Context, now int64) (due []store.Contact
 		return nil, nil
 	}
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		if due, err = tx.ContactsDueARefresh(n.delegation(), now); err != nil {
+		if due, err = tx.ContactsDueARefresh(n.peers.Delegation(), now); err != nil {
 			return err
 		}
 		listed := map[string]bool{}
@@ -70,7 +59,7 @@ func (n *Node) RefreshDue(ctx context.Context, peer string, now int64) (due bool
 		return false, nil
 	}
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		if due, err = tx.ContactDueARefresh(peer, n.delegation(), now); err == nil && !due {
+		if due, err = tx.ContactDueARefresh(peer, n.peers.Delegation(), now); err == nil && !due {
 			due, err = tx.ContactDueARenewal(peer, renewal(now))
 		}
 		if err != nil || !due {
@@ -93,18 +82,18 @@ func (n *Node) CheckOwnDescriptor(ctx context.Context, now int64) error {
 // contactProfile chooses the profile of a request (05#delivery-permits). If asked is
 // not "", both sides must list it. Otherwise it chooses the recorded profile, or else
 // any shared one. Code: invalid_argument.
-func (n *Node) contactProfile(p peer, asked string) (string, error) {
+func (n *Node) contactProfile(p peers.Peer, asked string) (string, error) {
 	if asked != "" {
-		if !n.shares(asked, p.agent.Profiles) {
+		if !n.shares(asked, p.Agent.Profiles) {
 			return "", fault.New(fault.InvalidArgument, "you and the peer do not both support profile %.80q with the same digest", asked)
 		}
 		return asked, nil
 	}
-	if p.row.Profile != "" && n.shares(p.row.Profile, p.agent.Profiles) {
-		return p.row.Profile, nil
+	if p.Contact.Profile != "" && n.shares(p.Contact.Profile, p.Agent.Profiles) {
+		return p.Contact.Profile, nil
 	}
 	for _, m := range n.profiles.Manifests() {
-		if m.ID != profile.CoreID && n.shares(m.ID, p.agent.Profiles) {
+		if m.ID != profile.CoreID && n.shares(m.ID, p.Agent.Profiles) {
 			return m.ID, nil
 		}
 	}

@@ -99,6 +99,6 @@ func (n *Node) refreshUrgency(tx *store.Tx, peer string, now int64) (issuedAt in
 	if err != nil || min(issued.ExpiresAt, held.ExpiresAt) <= now+renewAhead-renewalSlack {
 		return issued.IssuedAt, false, err
 	}
-	urgent, err := tx.ContactDueARefresh(peer, n.delegation(), now)
+	urgent, err := tx.ContactDueARefresh(peer, n.peers.Delegation(), now)
 	return issued.IssuedAt, !urgent, err
 }

@@ -88,8 +88,8 @@ func (n *Node) sendRefused(ctx context.Context, id string, packet contactPacket,
 		return err
 	}
 	err = n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if packet.to, err = n.loadPeer(tx, id, now); err == nil {
-			packet.permit, err = n.heldPermit(tx, packet.to, now)
+		if packet.to, err = n.peers.Load(tx, id, now); err == nil {
+			packet.permit, err = n.peers.HeldPermit(tx, packet.to, now)
 		}
 		return err
 	})

@@ -19,7 +19,7 @@ func (n *Node) sendReply(ctx context.Context, reply contactPacket, now int64) er
 	if err == nil || isTransient(err) || ctx.Err() != nil || errors.Is(err, context.Canceled) {
 		return err
 	}
-	return errors.Join(err, n.dropReply(ctx, reply.to.id))
+	return errors.Join(err, n.dropReply(ctx, reply.to.ID))
 }
 
 func (n *Node) dropReply(ctx context.Context, id string) error {
@@ -36,8 +36,8 @@ func (n *Node) RepeatReply(ctx context.Context, id string, now int64) (pending b
 		if reply.profile, err = tx.PendingReply(id); err != nil || reply.profile == "" {
 			return err
 		}
-		if reply.to, err = n.loadPeer(tx, id, now); err == nil {
-			reply.permit, err = n.heldPermit(tx, reply.to, now)
+		if reply.to, err = n.peers.Load(tx, id, now); err == nil {
+			reply.permit, err = n.peers.HeldPermit(tx, reply.to, now)
 		}
 		return err
 	})

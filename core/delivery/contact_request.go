@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -17,7 +18,7 @@ import (
 
 // contactPacket is an ace:contact:1 to send.
 type contactPacket struct {
-	to      peer              // includes the descriptor to encrypt to
+	to      peers.Peer        // includes the descriptor to encrypt to
 	permit  *admission.Permit // the peer's permit; nil for the stranger path
 	relays  []string          // nil means the descriptor's relays
 	kind    string
@@ -37,52 +38,52 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 	if err != nil {
 		return err
 	}
-	if c.to, err = n.ensureAgent(ctx, c.to, now); err != nil {
+	if c.to, err = n.peers.EnsureAgent(ctx, c.to, now); err != nil {
 		return err
 	}
 	if c.permit != nil {
 		// 04#caching: the pin may have moved since the permit was chosen.
-		if err := c.permit.Verify(c.to.pin, c.to.id, n.id.ACEID(), now); err != nil {
+		if err := c.permit.Verify(c.to.Pin, c.to.ID, n.id.ACEID(), now); err != nil {
 			return err
 		}
 	}
 	var reply *admission.Permit
 	if c.kind != admission.Rejected {
-		if reply, err = n.issue(c.to.id, now); err != nil {
+		if reply, err = n.peers.IssuePermit(c.to.ID, now); err != nil {
 			return err
 		}
 	}
 	if c.note == "" {
-		if c.note, err = n.noteFor(ctx, c.to.id, c.kind); err != nil {
+		if c.note, err = n.noteFor(ctx, c.to.ID, c.kind); err != nil {
 			return err
 		}
 	}
 	content := n.coreContent(profile.ContactType, admission.Body(c.kind, c.profile, c.note, source, reply))
 	relays := c.relays
 	if relays == nil {
-		relays = c.to.agent.Relays
+		relays = c.to.Agent.Relays
 	}
 	if err := n.postCore(ctx, c.to, relays, content, c.permit, now); err != nil || reply == nil {
 		return err
 	}
 	return n.store.Update(ctx, func(tx *store.Tx) error {
-		if err := tx.ClearPrekeyLost(c.to.id); err != nil {
+		if err := tx.ClearPrekeyLost(c.to.ID); err != nil {
 			return err
 		}
-		if err := n.pairingAnswered(tx, c.to.id); err != nil {
+		if err := n.pairingAnswered(tx, c.to.ID); err != nil {
 			return err
 		}
 		if c.kind == admission.Accepted {
-			if err := tx.SetPendingReply(c.to.id, ""); err != nil {
+			if err := tx.SetPendingReply(c.to.ID, ""); err != nil {
 				return err
 			}
 		}
-		if c.kind == admission.Request && c.to.state() == admission.Admitted {
-			if err := tx.SetUnanswered(c.to.id); err != nil {
+		if c.kind == admission.Request && c.to.State() == admission.Admitted {
+			if err := tx.SetUnanswered(c.to.ID); err != nil {
 				return err
 			}
 		}
-		return n.issued(tx, c.to.id, reply, now)
+		return n.peers.RecordIssued(tx, c.to.ID, reply, now)
 	})
 }
 
@@ -106,14 +107,14 @@ type ContactRequest struct {
 // Code: not_permitted for a blocked peer.
 func (n *Node) CanSend(ctx context.Context, id string, now int64) (withPermit bool, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		p, err := n.loadPeer(tx, id, now)
+		p, err := n.peers.Load(tx, id, now)
 		if err != nil {
 			return err
 		}
-		if p.state() == admission.Blocked {
+		if p.State() == admission.Blocked {
 			return fault.New(fault.NotPermitted, "%s is blocked", id)
 		}
-		permit, err := n.heldPermit(tx, p, now)
+		permit, err := n.peers.HeldPermit(tx, p, now)
 		withPermit = permit != nil
 		return err
 	})
@@ -130,14 +131,14 @@ func (n *Node) SendRequest(ctx context.Context, q ContactRequest, now int64) (st
 	if len(q.Note) > wire.MaxNoteBytes {
 		return store.Contact{}, fault.New(fault.InvalidArgument, "note has %d bytes, more than %d", len(q.Note), wire.MaxNoteBytes)
 	}
-	p, err := n.viewPeer(ctx, q.To, now)
+	p, err := n.peers.View(ctx, q.To, now)
 	if err != nil {
 		return store.Contact{}, err
 	}
-	if p, err = n.ensureAgent(ctx, p, now); err != nil {
+	if p, err = n.peers.EnsureAgent(ctx, p, now); err != nil {
 		return store.Contact{}, err
 	}
-	if q.Profile == "" && p.row.Profile == "" && n.shares(q.Prefer, p.agent.Profiles) {
+	if q.Profile == "" && p.Contact.Profile == "" && n.shares(q.Prefer, p.Agent.Profiles) {
 		q.Profile = q.Prefer
 	}
 	if q.Profile, err = n.contactProfile(p, q.Profile); err != nil {
@@ -145,7 +146,7 @@ func (n *Node) SendRequest(ctx context.Context, q ContactRequest, now int64) (st
 	}
 	row, permit, err := n.recordPending(ctx, p, q, now)
 	if err != nil {
-		return store.Contact{}, n.noteDenial(ctx, p.id, err, now)
+		return store.Contact{}, n.noteDenial(ctx, p.ID, err, now)
 	}
 	packet := contactPacket{to: p, permit: permit, kind: admission.Request, profile: q.Profile, note: q.Note}
 	if permit == nil {
@@ -153,7 +154,7 @@ func (n *Node) SendRequest(ctx context.Context, q ContactRequest, now int64) (st
 	}
 	if err := n.sendContact(ctx, packet, now); err != nil {
 		if ctx.Err() == nil && !isTransient(err) {
-			return p.row, n.undoPending(ctx, p, row, err, now)
+			return p.Contact, n.undoPending(ctx, p, row, err, now)
 		}
 		if q.Repeat && permit == nil && row.State == string(admission.Pending) {
 			err = n.keepIfRefused(ctx, q, err)
@@ -163,34 +164,34 @@ func (n *Node) SendRequest(ctx context.Context, q ContactRequest, now int64) (st
 	return row, nil
 }
 
-func (n *Node) recordPending(ctx context.Context, p peer, q ContactRequest, now int64) (row store.Contact, permit *admission.Permit, err error) {
+func (n *Node) recordPending(ctx context.Context, p peers.Peer, q ContactRequest, now int64) (row store.Contact, permit *admission.Permit, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if row, _, err = tx.Contact(p.id, now); err != nil {
+		if row, _, err = tx.Contact(p.ID, now); err != nil {
 			return err
 		}
-		if permit, err = n.heldPermit(tx, p, now); err != nil {
+		if permit, err = n.peers.HeldPermit(tx, p, now); err != nil {
 			return err
 		}
 		switch {
 		case row.State == string(admission.Blocked):
-			return fault.New(fault.NotPermitted, "%s is blocked", p.id)
+			return fault.New(fault.NotPermitted, "%s is blocked", p.ID)
 		case permit == nil && q.Home == "":
-			return fault.New(fault.NotPermitted, "you have no permit from %s, and it does not accept contact requests", p.id)
+			return fault.New(fault.NotPermitted, "you have no permit from %s, and it does not accept contact requests", p.ID)
 		}
-		err := n.passNote(tx, p.id, q.Note, now)
+		err := n.passNote(tx, p.ID, q.Note, now)
 		if err == nil && q.ByOwner {
-			err = n.choose(tx, p.id, false, now)
+			err = n.choose(tx, p.ID, false, now)
 		}
 		if err != nil || row.State == string(admission.Admitted) {
 			return err
 		}
 		row = store.Contact{
-			Peer: p.id, State: string(admission.Pending), Profile: q.Profile, Since: now, ExpiresAt: now + wire.OfflineWindowSeconds,
+			Peer: p.ID, State: string(admission.Pending), Profile: q.Profile, Since: now, ExpiresAt: now + wire.OfflineWindowSeconds,
 		}
-		if err := errors.Join(tx.SetDeclineReason(p.id, ""), tx.DeleteRefusedRequest(p.id)); err != nil {
+		if err := errors.Join(tx.SetDeclineReason(p.ID, ""), tx.DeleteRefusedRequest(p.ID)); err != nil {
 			return err
 		}
-		if err := note(tx, audit.ContactRequested, p.id, now); err != nil {
+		if err := note(tx, audit.ContactRequested, p.ID, now); err != nil {
 			return err
 		}
 		return tx.SetContact(row)
@@ -200,20 +201,20 @@ func (n *Node) recordPending(ctx context.Context, p peer, q ContactRequest, now 
 
 // undoPending restores the peer's previous row after a refused request, and returns the
 // refusal. It leaves the row alone if it has changed meanwhile.
-func (n *Node) undoPending(ctx context.Context, p peer, pending store.Contact, refused error, now int64) error {
+func (n *Node) undoPending(ctx context.Context, p peers.Peer, pending store.Contact, refused error, now int64) error {
 	err := n.store.Update(ctx, func(tx *store.Tx) error {
-		row, _, err := tx.Contact(p.id, pending.Since)
+		row, _, err := tx.Contact(p.ID, pending.Since)
 		if err != nil || row != pending {
 			return err
 		}
-		undone := store.Audit{At: now, Event: audit.ContactRequestRefused, Code: string(fault.CodeOf(refused)), Peer: p.id}
+		undone := store.Audit{At: now, Event: audit.ContactRequestRefused, Code: string(fault.CodeOf(refused)), Peer: p.ID}
 		if err := tx.AddAudit(undone); err != nil {
 			return err
 		}
-		if p.row.State == "" {
-			return tx.DeleteContact(p.id)
+		if p.Contact.State == "" {
+			return tx.DeleteContact(p.ID)
 		}
-		return tx.SetContact(p.row)
+		return tx.SetContact(p.Contact)
 	})
 	if err != nil {
 		return err
@@ -278,7 +279,7 @@ func (n *Node) AcceptRequest(ctx context.Context, from string, now int64) (store
 	if err != nil {
 		return store.Contact{}, err
 	}
-	p, err := n.viewPeer(ctx, from, now)
+	p, err := n.peers.View(ctx, from, now)
 	if err != nil {
 		return row, err
 	}
@@ -334,7 +335,7 @@ func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Con
 	}
 	err = n.store.Update(ctx, func(tx *store.Tx) error { return accept(tx, c.Source) })
 	if fault.CodeOf(err) != fault.InvalidAuthorization {
-		return row, n.noteConflict(ctx, from, err, now)
+		return row, n.peers.NoteConflict(ctx, from, err, now)
 	}
 	found, lookupErr := n.Lookup(ctx, from, now)
 	if lookupErr != nil {
@@ -385,25 +386,25 @@ func (n *Node) RejectRequestWithReason(ctx context.Context, from, reason string,
 }
 
 func (n *Node) sendRejection(ctx context.Context, from, reason string, c *admission.Contact, permit *admission.Permit, now int64) error {
-	p, err := n.viewPeer(ctx, from, now)
+	p, err := n.peers.View(ctx, from, now)
 	if err != nil {
 		return err
 	}
-	source, err := n.verifySource(from, c.Source, p.pin, now)
+	source, err := n.peers.VerifySource(from, c.Source, p.Pin, now)
 	if err != nil {
 		return err
 	}
-	p.agent, p.pin = source, source.State()
+	p.Agent, p.Pin = source, source.State()
 	return n.sendContact(ctx, contactPacket{to: p, permit: permit, kind: admission.Rejected, profile: c.Profile, note: reason}, now)
 }
 
 func (n *Node) admit(tx *store.Tx, id string, source wire.Value, permit *admission.Permit, now int64) error {
-	a, err := n.adopt(tx, id, source, now)
+	a, err := n.peers.Adopt(tx, id, source, now)
 	if err != nil {
 		return err
 	}
-	if err := permit.Verify(a.pin, id, n.id.ACEID(), now); err != nil {
+	if err := permit.Verify(a.Pin, id, n.id.ACEID(), now); err != nil {
 		return err
 	}
-	return n.hold(tx, id, a.pin, permit, now)
+	return n.peers.HoldPermit(tx, id, a.Pin, permit, now)
 }

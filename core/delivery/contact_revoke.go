@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
@@ -137,25 +138,25 @@ func abandonFor(tx *store.Tx, id, reason string, now int64) (abandoned int, err 
 // dropped. After an error it can be sent again. Codes: those of lookups and relays.
 func (n *Node) NotifyRevoked(ctx context.Context, id string, notice *profile.Manifest, now int64) (sent bool, err error) {
 	var r store.Revocation
-	var p peer
+	var p peers.Peer
 	err = n.store.View(ctx, func(tx *store.Tx) (err error) {
 		if r, _, err = tx.Revocation(id); err == nil {
-			p, err = n.loadPeer(tx, id, now)
+			p, err = n.peers.Load(tx, id, now)
 		}
 		return err
 	})
-	if err != nil || len(r.Permit) == 0 || p.state() != admission.Stranger {
+	if err != nil || len(r.Permit) == 0 || p.State() != admission.Stranger {
 		return false, err
 	}
-	permit, err := decodePermit(r.Permit)
+	permit, err := peers.DecodePermit(r.Permit)
 	if err != nil {
 		return false, fault.Wrapf(fault.StorageFailed, err, "permit of %s", id)
 	}
-	if p, err = n.refreshed(ctx, p, now); err != nil {
+	if p, err = n.peers.Refresh(ctx, p, now); err != nil {
 		return false, err
 	}
-	listed := slices.Contains(p.agent.Profiles, descriptor.Profile{ID: notice.ID, Digest: notice.Digest})
-	if sent = listed && permit.Verify(p.pin, id, n.id.ACEID(), now) == nil; sent {
+	listed := slices.Contains(p.Agent.Profiles, descriptor.Profile{ID: notice.ID, Digest: notice.Digest})
+	if sent = listed && permit.Verify(p.Pin, id, n.id.ACEID(), now) == nil; sent {
 		if err := n.postNotice(ctx, p, permit, notice.Messages[0], now); err != nil {
 			return false, err
 		}
@@ -170,7 +171,7 @@ func (n *Node) NotifyRevoked(ctx context.Context, id string, notice *profile.Man
 	})
 }
 
-func (n *Node) postNotice(ctx context.Context, p peer, permit *admission.Permit, m *profile.Message, now int64) error {
+func (n *Node) postNotice(ctx context.Context, p peers.Peer, permit *admission.Permit, m *profile.Message, now int64) error {
 	content := packet.Content{Type: m.Type, SchemaDigest: m.Digest, Body: wire.NewObject()}
-	return n.postCore(ctx, p, p.agent.Relays, content, permit, now)
+	return n.postCore(ctx, p, p.Agent.Relays, content, permit, now)
 }

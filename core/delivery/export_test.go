@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/store"
@@ -13,7 +14,7 @@ import (
 // What the frozen cases of the rules ask for, for the tests alone.
 var (
 	TestOnlyRetryDelay = retryDelay
-	TestOnlyPermitDue  = permitDue
+	TestOnlyPermitDue  = peers.PermitDue
 )
 
 // TestOnlySeenCapacity returns C of the node's seen store.

@@ -41,12 +41,3 @@ func (n *Node) queueForFeature(tx *store.Tx, m feature.Message, now int64) (id s
 	}
 	return entry.MessageID, nil
 }
-
-// resumeAwaiting sends the messages that features have queued ahead of a peer's first permit.
-func (n *Node) resumeAwaiting(tx *store.Tx, id string, now int64) error {
-	if n.features.IsEmpty() {
-		return nil
-	}
-	n.features.SendSoon(id)
-	return tx.MakeDueFor(id, now)
-}

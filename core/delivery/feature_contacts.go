@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -62,18 +63,18 @@ func (c featureContacts) CancelLinks(room string) (cancelled int, err error) {
 }
 
 func (c featureContacts) HoldsPermit(id string) (bool, error) {
-	p, err := c.n.loadPeer(c.tx, id, c.now)
+	p, err := c.n.peers.Load(c.tx, id, c.now)
 	if err != nil {
 		return false, err
 	}
-	permit, err := c.n.heldPermit(c.tx, p, c.now)
+	permit, err := c.n.peers.HeldPermit(c.tx, p, c.now)
 	return permit != nil, err
 }
 
 func (c featureContacts) LackPermits() (peers []string, err error) {
-	rows, err := c.tx.ContactsDueARefresh(c.n.delegation(), c.now)
+	rows, err := c.tx.ContactsDueARefresh(c.n.peers.Delegation(), c.now)
 	for _, row := range rows {
-		if due, failed := c.tx.ContactDueAPermit(row.Peer, c.n.delegation()); due || failed != nil {
+		if due, failed := c.tx.ContactDueAPermit(row.Peer, c.n.peers.Delegation()); due || failed != nil {
 			peers, err = append(peers, row.Peer), cmp.Or(err, failed)
 		}
 	}
@@ -92,26 +93,26 @@ func (c featureContacts) Admit(id string) error {
 }
 
 func (c featureContacts) IssuePermit(id string) ([]byte, error) {
-	permit, err := c.n.issue(id, c.now)
+	permit, err := c.n.peers.IssuePermit(id, c.now)
 	if err != nil {
 		return nil, err
 	}
-	return permit.Raw(), c.n.issued(c.tx, id, permit, c.now)
+	return permit.Raw(), c.n.peers.RecordIssued(c.tx, id, permit, c.now)
 }
 
 func (c featureContacts) HoldPermit(id string, raw []byte) error {
-	pin, err := c.n.loadPin(c.tx, id, c.now)
+	pin, err := c.n.peers.LoadPin(c.tx, id, c.now)
 	if err != nil || pin == nil {
 		return cmp.Or[error](err, fault.New(fault.InvalidAuthorization, "%s has not been looked up", id))
 	}
-	permit, err := decodePermit(raw)
+	permit, err := peers.DecodePermit(raw)
 	if err == nil {
 		err = permit.Verify(pin, id, c.n.id.ACEID(), c.now)
 	}
 	if err != nil {
 		return fault.New(fault.InvalidAuthorization, "the permit of %s is invalid: %v", id, err)
 	}
-	return c.n.hold(c.tx, id, pin, permit, c.now)
+	return c.n.peers.HoldPermit(c.tx, id, pin, permit, c.now)
 }
 
 func (c featureContacts) CheckNaming(change func() error) error {
@@ -153,7 +154,7 @@ func (c featureContacts) Sign(action string, payload []byte) (feature.Signature,
 func (c featureContacts) Verify(signer, action string, payload []byte, s feature.Signature) ([]byte, error) {
 	state, err := c.n.id.State(), error(nil)
 	if signer != state.ACEID() {
-		if state, err = c.n.loadPin(c.tx, signer, c.now); err != nil {
+		if state, err = c.n.peers.LoadPin(c.tx, signer, c.now); err != nil {
 			return nil, err
 		}
 	}
@@ -175,7 +176,7 @@ func (c featureContacts) Verify(signer, action string, payload []byte, s feature
 
 // reconcile returns the state that a log and a pin give together (01#pinning). pin may be nil.
 func (c featureContacts) reconcile(pin *kel.State, raw []byte) (*kel.State, error) {
-	log, err := parseJSON(raw)
+	log, err := wire.Parse(raw, wire.MaxJSONDepth)
 	if err != nil {
 		return nil, err
 	}

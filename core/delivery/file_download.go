@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
 	"github.com/ace-toolkit/ace/core/internal/filestream"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/internal/upload"
 	"github.com/ace-toolkit/ace/core/packet"
@@ -204,10 +205,10 @@ func (d *download) checkRelay(ctx context.Context, relay string) error {
 	if d.n.isOwnRelay(relay) {
 		return nil
 	}
-	listed := func(p peer) bool { return p.usable(d.clock()) && slices.Contains(p.agent.Relays, relay) }
-	p, err := d.n.viewPeer(ctx, d.Peer, d.clock())
+	listed := func(p peers.Peer) bool { return p.Usable(d.clock()) && slices.Contains(p.Agent.Relays, relay) }
+	p, err := d.n.peers.View(ctx, d.Peer, d.clock())
 	if err == nil && !listed(p) {
-		p, err = d.n.refreshed(ctx, p, d.clock())
+		p, err = d.n.peers.Refresh(ctx, p, d.clock())
 	}
 	if err == nil && !listed(p) { // the sender may have moved
 		return upload.ErrGone
@@ -326,7 +327,7 @@ func (in *incoming) deliverDownload(tx *store.Tx, f store.File) (err error) {
 	if in.sender, err = in.loadPeer(tx); err != nil {
 		return err
 	}
-	in.state = in.sender.pin
+	in.state = in.sender.Pin
 	info, err := file.Decode(in.content.Body)
 	if err != nil {
 		return refuseFile(tx, f, file.PartsLost)
@@ -359,7 +360,7 @@ func (d *download) sendOutcome(ctx context.Context) error {
 // answer sends a receipt for the file's message: rejected with a code, or else delivered.
 // It fails only if another attempt may succeed.
 func (d *download) answer(ctx context.Context, code fault.Code) error {
-	r := &outgoingReceipt{to: peer{id: d.Peer}, body: ReceiptBody{MessageID: d.MessageID, Outcome: OutcomeDelivered}, now: d.clock(), waited: true}
+	r := &outgoingReceipt{to: peers.Peer{ID: d.Peer}, body: ReceiptBody{MessageID: d.MessageID, Outcome: OutcomeDelivered}, now: d.clock(), waited: true}
 	if code != "" {
 		r.body.Outcome, r.body.Code = OutcomeRejected, string(code)
 	}

@@ -103,27 +103,27 @@ func (s *FileSender) refreshAfterSetback(ctx context.Context, next plannedFlight
 	s.refreshedAt = now
 	ctx, cancel := context.WithTimeout(ctx, relayCheckTimeout)
 	defer cancel()
-	if p, err := s.n.viewPeer(ctx, s.peer, now); err == nil {
-		_, _ = s.n.refreshed(ctx, p, now) // the cached descriptor may still work
+	if p, err := s.n.peers.View(ctx, s.peer, now); err == nil {
+		_, _ = s.n.peers.Refresh(ctx, p, now) // the cached descriptor may still work
 	}
 }
 
 // goneRelays returns the holders that a peer no longer lists or that do not answer. It
 // returns none unless another relay of the peer answers.
 func (n *Node) goneRelays(ctx context.Context, id string, holders []string, now int64) []string {
-	p, err := n.viewPeer(ctx, id, now)
-	if err != nil || p.agent == nil {
+	p, err := n.peers.View(ctx, id, now)
+	if err != nil || p.Agent == nil {
 		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, relayCheckTimeout)
 	defer cancel()
-	if refreshed, err := n.refreshed(limited, p, now); err == nil {
+	if refreshed, err := n.peers.Refresh(limited, p, now); err == nil {
 		p = refreshed
 	}
-	if slices.Equal(holders, p.agent.Relays) && len(holders) == 1 {
+	if slices.Equal(holders, p.Agent.Relays) && len(holders) == 1 {
 		return nil
 	}
-	working := slices.DeleteFunc(slices.Clone(p.agent.Relays), func(relay string) bool { return !n.answers(ctx, relay, id) })
+	working := slices.DeleteFunc(slices.Clone(p.Agent.Relays), func(relay string) bool { return !n.answers(ctx, relay, id) })
 	if len(working) == 0 {
 		return nil
 	}

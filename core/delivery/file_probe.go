@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/proto/fileoffer"
 	"github.com/ace-toolkit/ace/internal/sys/progress"
@@ -72,15 +73,15 @@ func (u *uploader) partsCanLeave(ctx context.Context, f store.File) bool {
 	if u.n.Linked(ctx, u.peer) {
 		return true
 	}
-	var p peer
+	var p peers.Peer
 	var r store.FileRoute
 	err := u.n.store.View(ctx, func(tx *store.Tx) (err error) {
 		if r, err = tx.FileRoute(u.peer); err == nil {
-			p, err = u.n.loadPeer(tx, u.peer, u.clock())
+			p, err = u.n.peers.Load(tx, u.peer, u.clock())
 		}
 		return err
 	})
-	return err == nil && p.agent != nil && slices.ContainsFunc(p.agent.Relays, func(relay string) bool {
+	return err == nil && p.Agent != nil && slices.ContainsFunc(p.Agent.Relays, func(relay string) bool {
 		refuses := relay == r.LimitedRelay && f.Size >= r.LimitedBytes
 		return !refuses && !u.isUnresponsive(relay) && u.n.answers(ctx, relay, u.peer)
 	})

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
@@ -86,7 +87,7 @@ func (in *incoming) applyPrekeyMiss(tx *store.Tx, missed store.Flight) error {
 	if err != nil {
 		return err
 	}
-	_, err = dropHeld(tx, missed.Peer, in.receipt.Prekey)
+	_, err = peers.DropHeldPrekey(tx, missed.Peer, in.receipt.Prekey)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/packet"
@@ -51,14 +52,14 @@ func checkFileMessage(m Message) error {
 // ensureTakesFiles fails unless the peer's descriptor lists the file profile. It looks
 // the peer up again before it gives up, because the profile may be new.
 func (n *Node) ensureTakesFiles(ctx context.Context, id string, now int64) error {
-	listed := func(p peer) bool {
-		return slices.Contains(p.agent.Profiles, descriptor.Profile{ID: file.ID, Digest: file.Manifest().Digest})
+	listed := func(p peers.Peer) bool {
+		return slices.Contains(p.Agent.Profiles, descriptor.Profile{ID: file.ID, Digest: file.Manifest().Digest})
 	}
-	p, err := n.viewPeer(ctx, id, now)
+	p, err := n.peers.View(ctx, id, now)
 	if err != nil || listed(p) {
 		return err
 	}
-	if p, err = n.refreshed(ctx, p, now); err != nil || listed(p) {
+	if p, err = n.peers.Refresh(ctx, p, now); err != nil || listed(p) {
 		return err
 	}
 	return fault.Wrap(fault.UnsupportedSchema, ErrPeerLacksFiles)

@@ -20,14 +20,6 @@ import (
 // checks whether uploads have become possible.
 const reviewSeconds = 30
 
-// firstRelay returns the relay to which messages for the peer go first, or "".
-func (p peer) firstRelay() string {
-	if p.agent == nil || len(p.agent.Relays) == 0 {
-		return ""
-	}
-	return p.agent.Relays[0]
-}
-
 // sharedRelay returns the relay for uploads to the peer, or "". The identity's descriptor must
 // list it, because earlier releases download from no other. known is false if a descriptor is
 // missing.
@@ -36,11 +28,11 @@ func (u *uploader) sharedRelay(ctx context.Context) (relay string, known bool) {
 	if err != nil {
 		return "", false
 	}
-	p, err := u.n.viewPeer(ctx, u.peer, u.clock())
-	if relay = p.firstRelay(); err == nil && u.n.isOwnRelay(relay) && slices.Contains(own.Relays, relay) {
+	p, err := u.n.peers.View(ctx, u.peer, u.clock())
+	if relay = p.FirstRelay(); err == nil && u.n.isOwnRelay(relay) && slices.Contains(own.Relays, relay) {
 		return relay, true
 	}
-	return "", err == nil && p.agent != nil
+	return "", err == nil && p.Agent != nil
 }
 
 // setTransport gives active outgoing files a transport. It skips a file whose transport has

@@ -114,13 +114,13 @@ func (u *uploader) peerDownloads(ctx context.Context) bool {
 	if _, enabled := u.n.profiles.Type(fileoffer.ID); !enabled {
 		return false
 	}
-	p, err := u.n.viewPeer(ctx, u.peer, u.clock())
-	if err == nil && !fileoffer.Listed(p.agent) {
+	p, err := u.n.peers.View(ctx, u.peer, u.clock())
+	if err == nil && !fileoffer.Listed(p.Agent) {
 		ctx, cancel := progress.WithTimeout(ctx, relayCheckTimeout)
 		defer cancel()
-		p, err = u.n.refreshed(ctx, p, u.clock())
+		p, err = u.n.peers.Refresh(ctx, p, u.clock())
 	}
-	return err == nil && fileoffer.Listed(p.agent)
+	return err == nil && fileoffer.Listed(p.Agent)
 }
 
 // Next uploads or renews one file with a size above from and at most to, and reports whether
@@ -388,9 +388,9 @@ func (n *Node) markUploaded(tx *store.Tx, blob string, up transfer.Upload, now i
 		return err
 	}
 	for _, f := range slices.DeleteFunc(files, func(f store.File) bool { return f.Damaged != nil }) {
-		if p, err := n.loadPeer(tx, f.Peer, now); err != nil {
+		if p, err := n.peers.Load(tx, f.Peer, now); err != nil {
 			return err
-		} else if p.firstRelay() != up.Relay {
+		} else if p.FirstRelay() != up.Relay {
 			continue
 		}
 		entry, err := findEntry(tx, f.MessageID)

@@ -23,9 +23,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/policy"
@@ -38,10 +38,6 @@ import (
 // defaultCapacity is the number of unhandled messages at which a receiver stops
 // consuming its inbox.
 const defaultCapacity = 100_000
-
-// cachedLogs limits the verified key event logs in memory. The other per-peer caches
-// have the same limit.
-const cachedLogs = 64
 
 // Config configures a [Node].
 type Config struct {
@@ -91,6 +87,7 @@ type Node struct {
 	unposted   func(context.Context, Unposted)
 	links      Links
 	router     *route.Router
+	peers      *peers.Directory
 	clock      func() int64
 	features   *feature.Host
 
@@ -99,15 +96,9 @@ type Node struct {
 	lifetime   atomic.Int64 // see SetLifetime
 	resumed    atomic.Int64 // see Resumed
 
-	rechecks     lookupTimes // of withYoungPrekey
-	resendChecks lookupTimes // of Resend
-	unknown      lookupTimes // those that found no descriptor
+	rechecks     peers.LookupTimes // of withYoungPrekey
+	resendChecks peers.LookupTimes // of Resend
 
-	// Caches of parsed and verified rows.
-	logs      parseCache[wire.Value]
-	agents    parseCache[*descriptor.PublishedAgent]
-	permits   parseCache[*admission.Permit]
-	checked   *admission.PermitCache
 	lastCache atomic.Pointer[txCache] // the last chunk's cache; nil while a chunk is using it
 
 	fileLimits   atomic.Pointer[FileLimits]
@@ -134,7 +125,7 @@ func (n *Node) policy() policy.Policy { return n.owner.Load().policy }
 func New(ctx context.Context, c Config, now int64) (*Node, error) {
 	n := &Node{
 		id: c.Identity, store: c.Store, net: c.Net, profiles: c.Profiles, home: c.Home, moreRelays: c.MoreRelays,
-		verify:    descriptor.Options{URLs: c.URLs, KELs: kel.NewCache(cachedLogs)},
+		verify:    descriptor.Options{URLs: c.URLs, KELs: kel.NewCache(peers.CacheSize)},
 		seen:      SeenStore{Capacity: minSeenCapacity},
 		capacity:  c.Capacity,
 		waitLimit: cmp.Or(c.Patience, defaultWaitLimit),
@@ -142,11 +133,19 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		links:     c.Links,
 		router:    route.New(route.Config{Net: c.Net, Link: c.Links.send, Store: c.Store, Sequential: c.Sequential}),
 		clock:     c.Clock,
-		checked:   admission.NewPermitCache(2 * cachedLogs),
 
 		sequential: c.Sequential,
 		reconnect:  c.Reconnect,
 	}
+	n.peers = peers.New(peers.Config{
+		Identity:    c.Identity,
+		Store:       c.Store,
+		Verify:      n.verify,
+		Router:      n.router,
+		OwnRelays:   slices.Concat([]string{c.Home}, c.MoreRelays),
+		Net:         c.Net,
+		OnNewPermit: n.wakeForPermit,
+	})
 	if n.features = c.Features; n.features == nil {
 		n.features = feature.NewHost(feature.Config{})
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
@@ -33,7 +34,7 @@ type attempt struct {
 
 // recipient is what the packets of a round to one peer share.
 type recipient struct {
-	peer   peer
+	peer   peers.Peer
 	permit *admission.Permit // the peer's permit, presented to the relay
 	keys   sealingKeys
 	isPeer bool // they encrypt to a peer prekey
@@ -47,7 +48,7 @@ func (a *attempt) isRelayed() bool { return a.Err == nil && a.Relay != "" }
 // sharesLookup reports whether a recent lookup that found nothing also fails this attempt. A retry
 // that the owner makes ahead of its time asks again.
 func (a *attempt) sharesLookup() bool {
-	return isTextCopy(a.entry) && a.entry.NextAttemptAt <= a.now && a.peer.agent != nil
+	return isTextCopy(a.entry) && a.entry.NextAttemptAt <= a.now && a.peer.Agent != nil
 }
 
 // prepare fills in the recipient of an attempt.
@@ -64,32 +65,32 @@ func (n *Node) prepare(ctx context.Context, a *attempt, findDescriptor func(cont
 // findDescriptor is step 1. It refreshes the peer's descriptor if the cached one is
 // unusable, and on every attempt after the first. A link keeps a neighbour's current.
 func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
-	p, err := n.viewPeer(ctx, a.entry.Peer, a.now)
+	p, err := n.peers.View(ctx, a.entry.Peer, a.now)
 	if err != nil {
 		return err
 	}
-	usable := p.usable(a.now)
+	usable := p.Usable(a.now)
 	a.peer = p
 	switch {
 	case usable && a.number == 1:
 		a.peer, err = n.withYoungPrekey(ctx, p, a.now)
 		return err
-	case usable && n.Linked(ctx, p.id):
+	case usable && n.Linked(ctx, p.ID):
 		return nil
-	case !usable && a.sharesLookup() && n.unknown.isRecent(p.id, a.now, unknownSeconds):
-		return errOffline(p.id)
+	case !usable && a.sharesLookup() && n.peers.WasUnknown(p.ID, a.now, unknownSeconds):
+		return peers.OfflineError(p.ID)
 	}
-	if a.peer, err = n.refreshed(ctx, p, a.now); err != nil && usable {
-		a.peer, err = n.stillUsable(ctx, p.id, a.now)
+	if a.peer, err = n.peers.Refresh(ctx, p, a.now); err != nil && usable {
+		a.peer, err = n.stillUsable(ctx, p.ID, a.now)
 	}
 	return err
 }
 
 // stillUsable returns a peer after a failed refresh of its usable descriptor. The pin may
 // have moved although no relay served a usable descriptor.
-func (n *Node) stillUsable(ctx context.Context, id string, now int64) (peer, error) {
-	p, err := n.viewPeer(ctx, id, now)
-	if err == nil && !p.usable(now) {
+func (n *Node) stillUsable(ctx context.Context, id string, now int64) (peers.Peer, error) {
+	p, err := n.peers.View(ctx, id, now)
+	if err == nil && !p.Usable(now) {
 		err = fault.New(fault.StalePeerBinding, "the published keys of %s are older than the known ones", id)
 	}
 	return p, err
@@ -97,7 +98,7 @@ func (n *Node) stillUsable(ctx context.Context, id string, now int64) (peer, err
 
 // cachedDescriptor is step 1 when no relay is to be asked.
 func (n *Node) cachedDescriptor(ctx context.Context, a *attempt) (err error) {
-	if a.peer, err = n.viewPeer(ctx, a.entry.Peer, a.now); err == nil && !a.peer.usable(a.now) {
+	if a.peer, err = n.peers.View(ctx, a.entry.Peer, a.now); err == nil && !a.peer.Usable(a.now) {
 		err = fault.New(fault.StaleDescriptor, "no current public keys of %s are known", a.entry.Peer)
 	}
 	return err
@@ -107,17 +108,17 @@ func (n *Node) cachedDescriptor(ctx context.Context, a *attempt) (err error) {
 // if it is young. All other attempts encrypt to the published prekey.
 func (n *Node) findKeys(ctx context.Context, a *attempt) error {
 	return n.store.Update(ctx, func(tx *store.Tx) error {
-		key := a.peer.agent.Prekey
-		held, err := loadHeld(tx, a.peer.id)
+		key := a.peer.Agent.Prekey
+		held, err := peers.LoadHeldPrekey(tx, a.peer.ID)
 		if err == nil && a.number == 1 && isYoung(held, a.peer, a.now) {
 			if _, invalid := suite.ParseEncapsulationKey(held.PublicKey); invalid == nil {
 				key, a.isPeer = held.PublicKey, true
 			} else { // 04#peer-prekeys: a key that cannot be encapsulated to is dropped.
-				_, err = dropHeld(tx, a.peer.id, held.ID)
+				_, err = peers.DropHeldPrekey(tx, a.peer.ID, held.ID)
 			}
 		}
 		if err == nil {
-			a.keys, err = n.sealingKeys(tx, &peerCache{}, a.peer.id, key, a.now)
+			a.keys, err = n.sealingKeys(tx, &peerCache{}, a.peer.ID, key, a.now)
 		}
 		return err
 	})
@@ -127,7 +128,7 @@ func (n *Node) findKeys(ctx context.Context, a *attempt) error {
 // recovery data, in case the peer has lost its state. There is none while this identity
 // has no unexpired PublishedAgent.
 func (n *Node) findRecoveryData(ctx context.Context, a *attempt) error {
-	if a.number == 1 || a.peer.state() != admission.Admitted {
+	if a.number == 1 || a.peer.State() != admission.Admitted {
 		return nil
 	}
 	var source *descriptor.PublishedAgent
@@ -137,14 +138,14 @@ func (n *Node) findRecoveryData(ctx context.Context, a *attempt) error {
 		if source, err = n.ownAgent(tx, a.now); err != nil {
 			return err
 		}
-		reply, due, err = n.issuedPermit(tx, a.peer.id, a.now)
+		reply, due, err = n.peers.IssuedPermit(tx, a.peer.ID, a.now)
 		return err
 	})
 	if err != nil || source == nil {
 		return err
 	}
 	if due {
-		if reply, err = n.issue(a.peer.id, a.now); err != nil {
+		if reply, err = n.peers.IssuePermit(a.peer.ID, a.now); err != nil {
 			return err
 		}
 		a.renewal = reply
@@ -163,15 +164,15 @@ func (n *Node) sealAttempt(a *attempt) (err error) {
 			c.Admission, a.issued = a.recovery, a.renewal
 		}
 	}
-	if a.Packet, err = n.sealWith(a.keys, a.peer.id, a.entry.MessageID, c); err == nil {
+	if a.Packet, err = n.sealWith(a.keys, a.peer.ID, a.entry.MessageID, c); err == nil {
 		a.prekey, a.Permit = a.Packet.Prekey, a.permit.Raw()
 	}
 	return err
 }
 
-func (n *Node) viewAccess(ctx context.Context, stage access.Stage, m feature.Message, now int64) (d access.Decision, p peer, permit *admission.Permit, err error) {
+func (n *Node) viewAccess(ctx context.Context, stage access.Stage, m feature.Message, now int64) (d access.Decision, p peers.Peer, permit *admission.Permit, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if p, err = n.loadPeer(tx, m.Peer, now); err != nil {
+		if p, err = n.peers.Load(tx, m.Peer, now); err != nil {
 			return err
 		}
 		d.Facts, permit, err = n.accessFacts(tx, p, stage, m, now)
@@ -193,7 +194,7 @@ func (n *Node) findAccess(ctx context.Context, a *attempt, findDescriptor func(c
 			return err
 		}
 		// A lookup can bring a sealed permit, or a new key that voids the held one.
-		if !d.Passes || p.pin != a.peer.pin {
+		if !d.Passes || p.Pin != a.peer.Pin {
 			if d, _, permit, err = n.viewAccess(ctx, access.Attempt, m, a.now); err != nil {
 				return err
 			}

@@ -47,7 +47,7 @@ func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 		entry.Relay = a.Relay
 	}
 	if a.Err == nil && a.issued != nil {
-		if err := n.issued(tx, a.peer.id, a.issued, a.now); err != nil {
+		if err := n.peers.RecordIssued(tx, a.peer.ID, a.issued, a.now); err != nil {
 			return entry, err
 		}
 	}

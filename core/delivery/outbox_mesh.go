@@ -31,7 +31,7 @@ func (n *Node) unpostedOf(a *attempt) Unposted {
 		Type:               a.content.Type,
 		PeerPrekey:         a.isPeer,
 		BodyBytes:          len(a.content.Body.Canonical()),
-		DescriptorIssuedAt: a.peer.agent.IssuedAt,
+		DescriptorIssuedAt: a.peer.Agent.IssuedAt,
 	}
 }
 

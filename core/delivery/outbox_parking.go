@@ -110,7 +110,7 @@ func (n *Node) noteReturn(tx *store.Tx, id string, now int64) error {
 	if err != nil || peer.Probe == "" {
 		return err
 	}
-	n.unknown.remove(id)
+	n.peers.ForgetUnknown(id)
 	n.features.SendSoon(id)
 	return n.resume(tx, peer, now)
 }

@@ -78,8 +78,8 @@ func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, search secretSe
 // ensureDescribed looks up a peer if no descriptor is cached. An expired or stale
 // descriptor is enough to enqueue (06#outbox-sender).
 func (n *Node) ensureDescribed(ctx context.Context, id string, now int64) error {
-	p, err := n.viewPeer(ctx, id, now)
-	if err == nil && p.agent == nil {
+	p, err := n.peers.View(ctx, id, now)
+	if err == nil && p.Agent == nil {
 		_, err = n.Lookup(ctx, id, now)
 	}
 	return err
@@ -163,7 +163,7 @@ func StoredContent(e store.OutboxEntry) (packet.Content, error) {
 
 // checkMayQueue fails unless the outbox accepts a new message.
 func (n *Node) checkMayQueue(tx *store.Tx, m feature.Message, now int64) error {
-	p, err := n.loadPeer(tx, m.Peer, now)
+	p, err := n.peers.Load(tx, m.Peer, now)
 	if err != nil {
 		return err
 	}

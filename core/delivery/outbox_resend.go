@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
@@ -48,12 +49,12 @@ func (n *Node) UndecryptedPeers(ctx context.Context) (peers []string, err error)
 // Codes: storage_failed, lock_busy, and those of [Node.Lookup].
 func (n *Node) Resend(ctx context.Context, id string, now int64) error {
 	var unanswered error
-	if !n.resendChecks.isRecent(id, now, resendCheckSeconds) {
-		n.resendChecks.add(id, now)
+	if !n.resendChecks.IsRecent(id, now, resendCheckSeconds) {
+		n.resendChecks.Add(id, now)
 		_, unanswered = n.Lookup(ctx, id, now)
 	}
 	err := n.store.Update(ctx, func(tx *store.Tx) error {
-		p, err := n.loadPeer(tx, id, now)
+		p, err := n.peers.Load(tx, id, now)
 		if err != nil {
 			return err
 		}
@@ -68,7 +69,7 @@ func (n *Node) Resend(ctx context.Context, id string, now int64) error {
 	return errors.Join(err, unanswered)
 }
 
-func (n *Node) resend(tx *store.Tx, u store.Undecrypted, p peer, now int64) error {
+func (n *Node) resend(tx *store.Tx, u store.Undecrypted, p peers.Peer, now int64) error {
 	e, err := findEntry(tx, u.MessageID)
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ func (n *Node) resend(tx *store.Tx, u store.Undecrypted, p peer, now int64) erro
 	if !n.mayResend(e) || now >= ExpiresAt(e) {
 		return tx.DropUndecrypted(e.MessageID)
 	}
-	if !p.usable(now) || p.agent.IssuedAt <= u.IssuedAt {
+	if !p.Usable(now) || p.Agent.IssuedAt <= u.IssuedAt {
 		return nil
 	}
 	err = tx.ForFeature().Try(func() error {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/internal/route"
@@ -105,7 +104,7 @@ func (n *Node) Route(ctx context.Context, aceID string) (route string, err error
 		if err != nil || raw == nil {
 			return err
 		}
-		agent, err := n.agents.read(aceID, raw, descriptor.DecodeStored)
+		agent, err := n.peers.DecodeAgent(aceID, raw)
 		if err == nil {
 			route = strings.Join(agent.Relays, " ")
 		}
@@ -248,7 +247,7 @@ func (r *round) seal(ctx context.Context) (sealed []*attempt) {
 // prepareBeside prepares an attempt that joins another peer's round. It returns false if the
 // attempt fails, needs a lookup or has other relays.
 func (n *Node) prepareBeside(ctx context.Context, a, head *attempt) bool {
-	if n.prepare(ctx, a, n.cachedDescriptor) != nil || !slices.Equal(a.peer.agent.Relays, head.peer.agent.Relays) {
+	if n.prepare(ctx, a, n.cachedDescriptor) != nil || !slices.Equal(a.peer.Agent.Relays, head.peer.Agent.Relays) {
 		return false
 	}
 	needsLookup, err := n.needsYoungPrekey(ctx, a.peer, a.now)
@@ -270,7 +269,7 @@ func (r *round) post(ctx context.Context, sealed []*attempt) {
 			a.BeforeRelays = func(ctx context.Context) { n.repeatReceipt(ctx, a, answered) }
 		}
 	}
-	n.router.Post(ctx, route.Route{Relays: sealed[0].peer.agent.Relays, Link: route.LinkUntilSilent}, parcels...)
+	n.router.Post(ctx, route.Route{Relays: sealed[0].peer.Agent.Relays, Link: route.LinkUntilSilent}, parcels...)
 	for _, a := range sealed {
 		if relayerr.ClockRefused(a.Err) && n.net.ClockRefused(ctx, r.now) {
 			a.reason = ReasonClock

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
@@ -14,17 +15,17 @@ import (
 
 // postCore seals a packet of the core profile, which bypasses the outbox, to the peer's
 // published prekey, and posts it. permit may be nil.
-func (n *Node) postCore(ctx context.Context, to peer, relays []string, c packet.Content, permit *admission.Permit, now int64) error {
+func (n *Node) postCore(ctx context.Context, to peers.Peer, relays []string, c packet.Content, permit *admission.Permit, now int64) error {
 	var keys sealingKeys
 	err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
-		keys, err = n.sealingKeys(tx, &peerCache{}, to.id, to.agent.Prekey, now)
+		keys, err = n.sealingKeys(tx, &peerCache{}, to.ID, to.Agent.Prekey, now)
 		return err
 	})
 	if err != nil {
 		return err
 	}
 	parcel := &route.Parcel{Permit: rawPermit(permit)}
-	if parcel.Packet, err = n.sealWith(keys, to.id, suite.NewMessageID(), c); err != nil {
+	if parcel.Packet, err = n.sealWith(keys, to.ID, suite.NewMessageID(), c); err != nil {
 		return err
 	}
 	n.router.Post(ctx, route.Route{Relays: relays}, parcel)
@@ -93,7 +94,7 @@ func (n *Node) postUnqueued(ctx context.Context, to string, link route.LinkRule,
 			return nil, a.Err
 		}
 	}
-	n.router.Post(ctx, route.Route{Relays: shared.peer.agent.Relays, Link: link}, parcels...)
+	n.router.Post(ctx, route.Route{Relays: shared.peer.Agent.Relays, Link: link}, parcels...)
 	return parcels, nil
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -128,7 +129,7 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 		if err := tx.PruneAutomatic(now); err != nil {
 			return err
 		}
-		return deleteEndedSeeds(tx, now)
+		return peers.DeleteExpiredSeeds(tx, now)
 	})
 	return removed, err
 }
@@ -139,7 +140,7 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 //
 // Code: storage_failed.
 func (n *Node) DeleteEndedSeeds(ctx context.Context, now int64) error {
-	return n.store.Update(ctx, func(tx *store.Tx) error { return deleteEndedSeeds(tx, now) })
+	return n.store.Update(ctx, func(tx *store.Tx) error { return peers.DeleteExpiredSeeds(tx, now) })
 }
 
 func notePruned(tx *store.Tx, removed, now int64) error {

@@ -3,250 +3,145 @@ package delivery
 import (
 	"context"
 
-	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/core/prekey"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// peer is the stored state of one peer.
-type peer struct {
-	id    string
-	row   store.Contact // zero for a stranger
-	pin   *kel.State    // nil without a pin
-	agent *descriptor.PublishedAgent
+// Found is a peer whose descriptor was looked up.
+type Found struct {
+	Agent   *descriptor.PublishedAgent // usable now
+	Pin     *kel.State
+	Outcome kel.Outcome // what the lookup did to the pin
 }
 
-func (p peer) state() admission.State { return admission.State(p.row.State) }
-
-// usable reports whether packets may be encrypted to the cached descriptor at now. The
-// peer's identity must be usable too (04#caching, 01#verifier-rules).
-func (p peer) usable(now int64) bool {
-	return p.agent != nil && p.agent.Usable(now, p.pin) && p.pin.Usable(now)
+// Lookup fetches a peer's descriptor, verifies it against the pin and pins it
+// (04#caching). It asks the peer's known relays and then the home relay, and stops at
+// the first usable descriptor.
+//
+// Codes: unknown_peer if no relay knows the peer, a transient code if a relay could not
+// be reached, otherwise the code of the verification failure.
+func (n *Node) Lookup(ctx context.Context, id string, now int64) (Found, error) {
+	found, err := n.peers.Lookup(ctx, id, now)
+	return Found(found), err
 }
 
-func (n *Node) loadPeer(tx *store.Tx, id string, now int64) (p peer, err error) {
-	p.id = id
-	if p.row, _, err = tx.Contact(id, now); err != nil {
-		return p, err
+// ImportAt pins the descriptor that a relay serves for a peer which is not known yet.
+// Codes: those of [Node.Lookup].
+func (n *Node) ImportAt(ctx context.Context, relay, id string, now int64) (Found, error) {
+	p, err := n.peers.View(ctx, id, now)
+	if err != nil {
+		return Found{}, err
 	}
-	if p.pin, err = n.loadPin(tx, id, now); err != nil {
-		return p, err
-	}
-	raw, err := tx.Descriptor(id)
-	if err != nil || raw == nil {
-		return p, err
-	}
-	p.agent, err = n.agents.read(id, raw, descriptor.DecodeStored)
-	return p, err
+
+	found, err := n.peers.LookupAt(ctx, relay, p, now)
+	return Found(found), err
 }
 
-func (n *Node) viewPeer(ctx context.Context, id string, now int64) (p peer, err error) {
+// ImportAgent adopts a PublishedAgent that was shared out of band, as if a relay had
+// served it.
+//
+// Codes: invalid_argument for this identity's own, those of 04#verification, and
+// stale_descriptor or stale_peer_binding if it is not usable now.
+func (n *Node) ImportAgent(ctx context.Context, published wire.Value, now int64) (Found, error) {
+	id := descriptor.StatedID(published)
+	if !wire.IsACEID(id) {
+		return Found{}, fault.New(fault.InvalidAuthorization, "descriptor.aceId: %.80q is not an ACE ID", id)
+	}
+	if err := n.checkOther(id); err != nil {
+		return Found{}, err
+	}
+	p, err := n.peers.View(ctx, id, now)
+	if err != nil {
+		return Found{}, err
+	}
+
+	found, err := n.peers.AdoptFound(ctx, p, published, now)
+	return Found(found), err
+}
+
+// PinnedLog returns a peer's pinned log, or nil (01#pinning). Code: storage_failed.
+func (n *Node) PinnedLog(ctx context.Context, id string, now int64) (pin *kel.State, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		p, err = n.loadPeer(tx, id, now)
+		pin, err = n.peers.LoadPin(tx, id, now)
 		return err
 	})
-	return p, err
+	return pin, err
 }
 
-// loadPin returns a peer's pinned log, or nil. The pin is verified each time it is
-// loaded (01#pinning). If the clock is behind the time when the pin was fetched, that
-// time is used instead, so that a slow clock does not make the pin look corrupt. Code:
-// storage_failed.
-func (n *Node) loadPin(tx *store.Tx, id string, now int64) (*kel.State, error) {
-	pin, ok, err := tx.Pin(id)
-	if err != nil || !ok {
-		return nil, err
-	}
-	log, err := n.logs.read(id, pin.KEL, parseJSON)
-	if err != nil {
-		return nil, fault.Wrapf(fault.StorageFailed, err, "pin of %s", id)
-	}
-	state, err := n.verify.KELs.Verify(log, max(now, pin.FetchedAt))
-	if err != nil {
-		return nil, fault.Wrapf(fault.StorageFailed, err, "pin of %s", id)
-	}
-	if state.ACEID() != id {
-		return nil, fault.New(fault.StorageFailed, "pin of %s is the log of %s", id, state.ACEID())
-	}
-	return state, nil
+// HasMoved reports whether a card record shows that a descriptor is outdated: the
+// record is newer, and its home is not one of the descriptor's relays (04#card-record).
+// Those relays may still serve the old descriptor, so a lookup asks the home first.
+func HasMoved(agent *descriptor.PublishedAgent, card *descriptor.CardBundle) bool {
+	return peers.HasMoved(agent, card)
 }
 
-func parseJSON(raw []byte) (wire.Value, error) { return wire.Parse(raw, wire.MaxJSONDepth) }
-
-// adopted is the result of adopting a verified PublishedAgent.
-type adopted struct {
-	agent   *descriptor.PublishedAgent
-	pin     *kel.State // the pin afterwards
-	outcome kel.Outcome
-	refused error // why the descriptor did not replace the cached one, or nil
-}
-
-// adopt verifies a peer's PublishedAgent against its pin and updates the pin. tx must
-// be exclusive, so that the pin cannot change between reading and writing it
-// (01#pinning). 04#caching decides which descriptor is kept.
+// AdoptCard verifies and stores the CardBundle that a relay served for an ACE ID
+// (04#card-record). The bundle must agree with that identity's pinned log, card horizon
+// and pinned handle. AdoptCard does not pin a log.
 //
-// Codes: those of 04#verification, and invalid_authorization if the agent names another
+// Codes: those of 04#card-record, stale_descriptor, invalid_authorization.
+func (n *Node) AdoptCard(ctx context.Context, id string, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
+	return n.peers.AdoptCard(ctx, id, served, now)
+}
+
+// AdoptResolved is like [Node.AdoptCard], for the result of resolving a handle. It also
+// checks that the record names that home and handle. The first resolution pins the
+// handle to the ACE ID (04#card-record).
+//
+// Codes: those of AdoptCard, unknown_peer.
+func (n *Node) AdoptResolved(ctx context.Context, a descriptor.HandleAddress, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
+	return n.peers.AdoptResolved(ctx, a, served, now)
+}
+
+// AdoptListed is like [Node.AdoptCard], for an entry in a relay's directory. A relay
+// can list any number of entries, so only the horizon is stored for an unknown
 // identity.
-func (n *Node) adopt(tx *store.Tx, id string, published wire.Value, now int64) (adopted, error) {
-	pin, err := n.loadPin(tx, id, now)
-	if err != nil {
-		return adopted{}, err
-	}
-	agent, err := n.verifySource(id, published, pin, now)
-	if err != nil {
-		return adopted{}, err
-	}
-	outcome, state, err := kel.Reconcile(pin, agent.State())
-	if err != nil {
-		return adopted{}, err
-	}
-	a := adopted{agent: agent, pin: state, outcome: outcome}
-	if err := n.noteAdopted(tx, id, pin, a, now); err != nil {
-		return a, err
-	}
-	if err := tx.SetPin(id, store.Pin{KEL: state.Raw(), FetchedAt: now}); err != nil {
-		return a, err
-	}
-	raw, err := tx.Descriptor(id)
-	if err != nil {
-		return a, err
-	}
-	var cached *descriptor.PublishedAgent
-	if raw != nil {
-		if cached, err = descriptor.DecodeStored(raw); err != nil {
-			return a, err
-		}
-	}
-	if a.refused = descriptor.Replaces(cached, agent, state); a.refused != nil {
-		return a, nil
-	}
-	if err := tx.SetDescriptor(id, agent.Raw()); err != nil {
-		return a, err
-	}
-	return a, n.takeSealedPermit(tx, agent, state, now)
+//
+// Codes: those of AdoptCard.
+func (n *Node) AdoptListed(ctx context.Context, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
+	return n.peers.AdoptListed(ctx, served, now)
 }
 
-// verifySource verifies a PublishedAgent naming the given peer under a pin.
-func (n *Node) verifySource(id string, published wire.Value, pin *kel.State, now int64) (*descriptor.PublishedAgent, error) {
-	o := n.verify
-	o.Pin = pin
-	agent, err := descriptor.VerifyValue(published, now, o)
+// SealedPermitsDue returns the descriptors of up to room contacts for which this identity's
+// descriptor should carry a permit. The lapsed contacts come first, and then the peers that a
+// feature has not reached yet.
+func (n *Node) SealedPermitsDue(tx *store.Tx, room int, now int64) (due []*descriptor.PublishedAgent, err error) {
+	lapsed, err := tx.Reconnecting(now)
 	if err != nil {
 		return nil, err
 	}
-	if agent.ACEID != id {
-		return nil, fault.New(fault.InvalidAuthorization, "descriptor names %s, not %s", agent.ACEID, id)
-	}
-	return agent, nil
+	due = n.peers.SealedPermitRecipients(tx, lapsed, room, now)
+	unreached, err := n.features.Unreached(tx, now)
+	return append(due, n.peers.SealedPermitRecipients(tx, unreached, room-len(due), now)...), err
 }
 
-// heldPermit returns the permit held from a peer, or nil unless it verifies under the
-// peer's current pin. A permit signed by a superseded key is never presented
-// (04#caching).
-func (n *Node) heldPermit(tx *store.Tx, p peer, now int64) (*admission.Permit, error) {
-	permit, err := n.loadPermit(tx, p.id, store.PermitHeld)
-	if err != nil || permit == nil || p.pin == nil {
-		return nil, err
-	}
-	if n.checked.Verify(permit.Raw(), p.pin, p.id, n.id.ACEID(), now) != nil {
-		return nil, nil
-	}
-	return permit, nil
+// SealPermits issues a permit to each contact of [Node.SealedPermitsDue] and encrypts it.
+// The permits do not count as delivered, so the refreshes stay due.
+func (n *Node) SealPermits(tx *store.Tx, contacts []*descriptor.PublishedAgent, now int64) (sealed []wire.Value, err error) {
+	return n.peers.SealPermits(tx, contacts, now)
 }
 
-// hold stores a permit that was verified under pin, unless a newer valid one is held.
-func (n *Node) hold(tx *store.Tx, id string, pin *kel.State, permit *admission.Permit, now int64) error {
-	held, err := n.heldPermit(tx, peer{id: id, pin: pin}, now)
-	if err != nil || held != nil && held.IssuedAt > permit.IssuedAt {
-		return err
-	}
-	before, err := n.loadPermit(tx, id, store.PermitHeld)
-	if err == nil {
-		err = noteHeld(tx, id, before, permit, now)
-	}
-	if err == nil && held == nil {
-		err = resumeIfLapsed(tx, id, now)
-	}
-	if err == nil && held == nil {
-		err = n.noteReturn(tx, id, now)
-	}
-	if err == nil && before == nil {
-		err = n.resumeAwaiting(tx, id, now)
-	}
-	if err != nil {
-		return err
-	}
-	return tx.SetPermit(id, store.PermitHeld, keptPermit(permit))
+// LoadPublished returns the identity's current and superseded published prekeys
+// (04#prekey). The caller must destroy the seeds.
+func LoadPublished(tx *store.Tx) (prekey.Published, error) {
+	return peers.LoadPublished(tx)
 }
 
-// issued logs and saves a newly signed permit.
-func (n *Node) issued(tx *store.Tx, id string, permit *admission.Permit, now int64) error {
-	if err := noteIssued(tx, id, permit, now); err != nil {
-		return err
-	}
-	return n.saveIssued(tx, id, permit)
+// RotatePublished generates a new published prekey and supersedes the current one
+// (04#prekey). The caller publishes a descriptor with the new key.
+//
+// A restored backup has no current prekey, and admitted peers may still use the lost
+// one. They are all marked as needing the new descriptor; see [Node.RefreshesDue].
+func RotatePublished(tx *store.Tx, now int64) (publicKey []byte, err error) {
+	return peers.RotatePublished(tx, now)
 }
 
-// saveIssued records a permit signed under the current delegation as the newest
-// one issued to a peer.
-func (n *Node) saveIssued(tx *store.Tx, id string, permit *admission.Permit) error {
-	kept := keptPermit(permit)
-	kept.Delegation = n.delegation()
-	return tx.SetPermit(id, store.PermitIssued, kept)
-}
-
-func keptPermit(p *admission.Permit) store.Permit {
-	return store.Permit{Raw: p.Raw(), IssuedAt: p.IssuedAt, ExpiresAt: p.ExpiresAt}
-}
-
-func (n *Node) loadPermit(tx *store.Tx, id string, d store.PermitDirection) (*admission.Permit, error) {
-	kept, ok, err := tx.Permit(id, d)
-	if err != nil || !ok {
-		return nil, err
-	}
-	permit, err := n.permits.read(string(d)+" "+id, kept.Raw, decodePermit)
-	if err != nil {
-		return nil, fault.Wrapf(fault.StorageFailed, err, "%s permit of %s", d, id)
-	}
-	return permit, nil
-}
-
-func decodePermit(raw []byte) (*admission.Permit, error) {
-	v, err := parseJSON(raw)
-	if err != nil {
-		return nil, err
-	}
-	return admission.DecodePermit(v)
-}
-
-// issuedPermit returns the newest permit issued to a peer and whether a renewal is due.
-// It is due if less than PERMIT_RENEWAL_SECONDS remain or the permit does not verify
-// under the current log (05#delivery-permits, Renewal).
-func (n *Node) issuedPermit(tx *store.Tx, id string, now int64) (permit *admission.Permit, due bool, err error) {
-	permit, err = n.loadPermit(tx, id, store.PermitIssued)
-	if err != nil || permit == nil {
-		return nil, true, err
-	}
-	valid := n.checked.Verify(permit.Raw(), n.id.State(), n.id.ACEID(), id, now) == nil
-	return permit, permitDue(permit.ExpiresAt-now, valid), nil
-}
-
-func permitDue(remaining int64, valid bool) bool {
-	return !valid || remaining < wire.PermitRenewalSeconds
-}
-
-// issue signs a permit for a peer. The caller calls recordIssued after sending the
-// packet that carries it.
-func (n *Node) issue(id string, now int64) (*admission.Permit, error) {
-	return admission.IssuePermit(n.id, id, now, wire.MaxPermitLifetime)
-}
-
-func (n *Node) recordIssued(ctx context.Context, id string, permit *admission.Permit, now int64) error {
-	if permit == nil {
-		return nil
-	}
-	return n.store.Update(ctx, func(tx *store.Tx) error { return n.issued(tx, id, permit, now) })
+// DestroyPublished clears the seeds that LoadPublished returned.
+func DestroyPublished(p prekey.Published) {
+	peers.DestroyPublished(p)
 }

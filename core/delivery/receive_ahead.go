@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
@@ -44,8 +45,8 @@ func (c *chunk) workAhead(tx *store.Tx, entries []fetched, now int64) {
 			return true
 		}
 		sender, err := (&incoming{n: c.n, now: now, cache: c.cache, packet: a.packet}).loadPeer(tx)
-		if how := admission.Receive(sender.state()); err == nil && how != admission.Drop && how != admission.Candidate {
-			a.pin, a.now = sender.pin, now
+		if how := admission.Receive(sender.State()); err == nil && how != admission.Drop && how != admission.Candidate {
+			a.pin, a.now = sender.Pin, now
 		}
 		return a.pin == nil
 	})
@@ -74,7 +75,7 @@ func (c *chunk) openAhead(tx *store.Tx, prekeyID string, list []*ahead, now int6
 	}
 	_ = tx.UsePrekey(prekeyID, func(key *suite.DecapsulationKey) error {
 		onAllCores(c.n, list, func(a *ahead) {
-			if mayOpen(k, a.packet.From, now) {
+			if peers.MayOpen(k, a.packet.From, now) {
 				a.plaintext, _ = a.packet.Open(key)
 			}
 		})

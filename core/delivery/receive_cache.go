@@ -3,6 +3,7 @@ package delivery
 import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/prekey"
 	"github.com/ace-toolkit/ace/core/store"
@@ -25,7 +26,7 @@ type txCache struct {
 
 // peerCache holds the cached rows of one peer. Each field is nil until it is read.
 type peerCache struct {
-	peer   *peer
+	peer   *peers.Peer
 	issuer *prekey.Issuer // without seeds
 	held   *prekey.Held
 	permit **admission.Permit // the peer's permit; cached only if the peer is due no renewal
@@ -50,7 +51,7 @@ func (n *Node) takeCache(tx *store.Tx) (*txCache, error) {
 // at sets the clock reading. It empties the peer caches if the time has changed or
 // there are too many.
 func (c *txCache) at(now int64) {
-	if c.now != now || c.peers == nil || len(c.peers) > cachedLogs {
+	if c.now != now || c.peers == nil || len(c.peers) > peers.CacheSize {
 		c.now, c.pruned, c.peers = now, false, map[string]*peerCache{}
 	}
 }
@@ -80,9 +81,9 @@ func once[T any](cached **T, read func() (T, error)) (T, error) {
 }
 
 // loadPeer returns the sender's stored state.
-func (in *incoming) loadPeer(tx *store.Tx) (peer, error) {
+func (in *incoming) loadPeer(tx *store.Tx) (peers.Peer, error) {
 	from := in.packet.From
-	return once(&in.cache.of(from).peer, func() (peer, error) { return in.n.loadPeer(tx, from, in.now) })
+	return once(&in.cache.of(from).peer, func() (peers.Peer, error) { return in.n.peers.Load(tx, from, in.now) })
 }
 
 // deleteEndedSeeds deletes expired seeds once per clock reading.
@@ -91,7 +92,7 @@ func (in *incoming) deleteEndedSeeds(tx *store.Tx) error {
 		return nil
 	}
 	in.cache.pruned = true
-	return deleteEndedSeeds(tx, in.now)
+	return peers.DeleteExpiredSeeds(tx, in.now)
 }
 
 // reserveRoom is the capacity check of step 10. It counts the unhandled messages only
@@ -121,13 +122,13 @@ func (in *incoming) applyIssuer(tx *store.Tx) error {
 	}
 	after, deleted := before.Opened(in.packet.Prekey, in.now)
 	p.issuer = &after
-	return saveIssuer(tx, before, after, deleted)
+	return peers.SaveIssuer(tx, before, after, deleted)
 }
 
 // recordHeld applies the holder rule of 04#peer-prekeys to a decrypted packet.
 func (in *incoming) recordHeld(tx *store.Tx, c prekey.Carried) error {
 	p := in.cache.of(in.packet.From)
-	held, err := once(&p.held, func() (prekey.Held, error) { return loadHeld(tx, in.packet.From) })
+	held, err := once(&p.held, func() (prekey.Held, error) { return peers.LoadHeldPrekey(tx, in.packet.From) })
 	if err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (in *incoming) changesPeer() bool {
 }
 
 func (p *peerCache) loadIssuer(tx *store.Tx, id string) (prekey.Issuer, error) {
-	return once(&p.issuer, func() (prekey.Issuer, error) { return loadIssuer(tx, id) })
+	return once(&p.issuer, func() (prekey.Issuer, error) { return peers.LoadIssuer(tx, id) })
 }
 
 // offer returns the peer prekey to carry in the next packet to a peer, which is signed
@@ -158,7 +159,7 @@ func (p *peerCache) offer(tx *store.Tx, id string, t, now int64) (publicKey []by
 		return nil, err
 	}
 	after, carried, deleted := before.Offer(now, t)
-	if err := saveIssuer(tx, before, after, deleted); err != nil {
+	if err := peers.SaveIssuer(tx, before, after, deleted); err != nil {
 		return nil, err
 	}
 	if carried.Seed != nil { // newly generated, and now stored

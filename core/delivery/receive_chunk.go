@@ -136,15 +136,15 @@ func (c *chunk) prepareAnswer(tx *store.Tx, ce *chunkEntry) error {
 	if err != nil {
 		return err
 	}
-	if !p.usable(in.now) {
+	if !p.Usable(in.now) {
 		ce.answer, c.barrier = true, true
 		return nil
 	}
-	switch err = c.n.prepareReceipt(tx, c.cache.of(p.id), p, r); {
+	switch err = c.n.prepareReceipt(tx, c.cache.of(p.ID), p, r); {
 	case isTransient(err):
 		return err
 	case err != nil: // there is no route: no receipt is sent
-		return noteUnsent(tx, p.id, r.body.MessageID, err, in.now)
+		return noteUnsent(tx, p.ID, r.body.MessageID, err, in.now)
 	case r.renewal != nil:
 		c.barrier = true // the renewal is recorded only after it is sent
 	}

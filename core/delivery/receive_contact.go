@@ -22,7 +22,7 @@ func (in *incoming) authenticateContact(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sender := in.sender.state()
+	sender := in.sender.State()
 	if !admission.IsContactCandidate(sender, setting, in.content.Type, in.content.Body) {
 		return drop(fault.New(fault.NotPermitted, "the sender has no pinned log that authenticates the packet"))
 	}
@@ -57,11 +57,11 @@ func (in *incoming) checkContact() (err error) {
 
 func (in *incoming) verifyContactSource() (err error) {
 	o := in.n.verify
-	o.Pin = in.sender.pin
+	o.Pin = in.sender.Pin
 	if in.source, err = in.contact.VerifySource(in.packet.From, in.now, o); err != nil {
 		return drop(err)
 	}
-	_, in.state, err = kel.Reconcile(in.sender.pin, in.source.State())
+	_, in.state, err = kel.Reconcile(in.sender.Pin, in.source.State())
 	if err != nil {
 		return drop(err)
 	}
@@ -200,9 +200,9 @@ func (in *incoming) holdRequest(tx *store.Tx) error {
 // replyAccepted answers a request that step 10 accepted. It fails only if ctx is done.
 func (in *incoming) replyAccepted(ctx context.Context) error {
 	n, now := in.n, in.now
-	if p, err := n.viewPeer(ctx, in.packet.From, now); err == nil {
+	if p, err := n.peers.View(ctx, in.packet.From, now); err == nil {
 		reply := contactPacket{to: p, permit: in.permit, kind: admission.Accepted, profile: in.contact.Profile}
-		_, _ = in.jobs.call(ctx, "reply "+p.id, func(ctx context.Context) error { return n.sendReply(ctx, reply, now) })
+		_, _ = in.jobs.call(ctx, "reply "+p.ID, func(ctx context.Context) error { return n.sendReply(ctx, reply, now) })
 	}
 	return ctx.Err()
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
@@ -42,7 +43,7 @@ func (in *incoming) holdAdmission(tx *store.Tx) error {
 	if err != nil {
 		return nil
 	}
-	return in.n.hold(tx, in.packet.From, in.state, permit, in.now)
+	return in.n.peers.HoldPermit(tx, in.packet.From, in.state, permit, in.now)
 }
 
 // deduplicate is step 9.
@@ -77,7 +78,7 @@ func (in *incoming) acceptedBefore(tx *store.Tx) (bool, error) {
 	if in.content.Type != profile.ContactType || in.contact.Kind != admission.Request {
 		return false, nil
 	}
-	return tx.ContactDueAPermit(in.packet.From, in.n.delegation())
+	return tx.ContactDueAPermit(in.packet.From, in.n.peers.Delegation())
 }
 
 // errSeen has no code, because a duplicate is not a failure.
@@ -182,7 +183,7 @@ func (in *incoming) receiptTarget(tx *store.Tx) (e store.OutboxEntry, applied bo
 // (06#outbox-sender). A receipt for an unknown message is ignored.
 func (in *incoming) processReceipt(tx *store.Tx) error {
 	if in.permit != nil {
-		if err := in.n.hold(tx, in.packet.From, in.state, in.permit, in.now); err != nil {
+		if err := in.n.peers.HoldPermit(tx, in.packet.From, in.state, in.permit, in.now); err != nil {
 			return err
 		}
 	}
@@ -202,7 +203,7 @@ func (in *incoming) processReceipt(tx *store.Tx) error {
 		return in.noteContradiction(tx, e)
 	}
 	if effect.dropHeld {
-		if _, err := dropHeld(tx, e.Peer, in.receipt.Prekey); err != nil {
+		if _, err := peers.DropHeldPrekey(tx, e.Peer, in.receipt.Prekey); err != nil {
 			return err
 		}
 	}
@@ -251,10 +252,10 @@ func (in *incoming) noteUndecrypted(tx *store.Tx, e store.OutboxEntry) error {
 	if !in.n.mayResend(e) {
 		return nil
 	}
-	p, err := in.n.loadPeer(tx, e.Peer, in.now)
-	if err != nil || p.agent == nil {
+	p, err := in.n.peers.Load(tx, e.Peer, in.now)
+	if err != nil || p.Agent == nil {
 		return err
 	}
-	in.n.resendChecks.add(e.Peer, in.now) // the receipt has caused a lookup
-	return tx.AddUndecrypted(e.MessageID, p.agent.IssuedAt, maxResends)
+	in.n.resendChecks.Add(e.Peer, in.now) // the receipt has caused a lookup
+	return tx.AddUndecrypted(e.MessageID, p.Agent.IssuedAt, maxResends)
 }

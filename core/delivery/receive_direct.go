@@ -69,7 +69,7 @@ func (ce *chunkEntry) answerDirect(ctx context.Context) DirectResult {
 	case ce.receipt != nil:
 		in.returnReceipt(ctx, ce.receipt)
 	case !ce.answer || r == nil:
-	case in.sender.usable(in.now):
+	case in.sender.Usable(in.now):
 		in.returnReceipt(ctx, r)
 	default: // the receipt needs a lookup
 		in.submitReceipt(ctx)
@@ -88,14 +88,14 @@ func (in *incoming) returnReceipt(ctx context.Context, r *outgoingReceipt) {
 		return
 	}
 	if n.links.send(ctx, []*packet.Packet{r.Packet}) == 1 {
-		_ = n.recordIssued(ctx, r.to.id, r.renewal, r.now) // the next receipt renews the permit again
+		_ = n.peers.CommitIssued(ctx, r.to.ID, r.renewal, r.now) // the next receipt renews the permit again
 		return
 	}
 	if r.Offer != nil {
 		r.Offer(ctx)
 	}
 	r.Offer = nil
-	in.jobs.submit(ctx, receiptKey(r.to.id), func(ctx context.Context) error {
+	in.jobs.submit(ctx, receiptKey(r.to.ID), func(ctx context.Context) error {
 		n.sendReceipts(ctx, r)
 		return receiptFailure(ctx, r.Err)
 	})

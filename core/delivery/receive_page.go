@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -87,19 +88,19 @@ func (b *batch) answerAll(ctx context.Context, entries []*chunkEntry) (err error
 // join it if these are known to take batches. Otherwise each peer has its own queue.
 func (b *batch) submitReceipts(ctx context.Context, entries []*chunkEntry) {
 	to := entries[0].receipt.to
-	queue := strings.Join(to.agent.Relays, " ")
-	joins := func(other peer) bool { return slices.Equal(other.agent.Relays, to.agent.Relays) }
+	queue := strings.Join(to.Agent.Relays, " ")
+	joins := func(other peers.Peer) bool { return slices.Equal(other.Agent.Relays, to.Agent.Relays) }
 	if !b.r.n.Batches(queue) {
-		queue, joins = receiptKey(to.id), func(other peer) bool { return other.id == to.id && !b.ordered }
+		queue, joins = receiptKey(to.ID), func(other peers.Peer) bool { return other.ID == to.ID && !b.ordered }
 	}
 	var jobs []*job
 	for i, ce := range entries {
 		if i == 0 || ce.receipt != nil && ce.job == nil && joins(ce.receipt.to) {
-			ce.job = newJob(receiptKey(ce.receipt.to.id), ce.receipt)
+			ce.job = newJob(receiptKey(ce.receipt.to.ID), ce.receipt)
 			jobs = append(jobs, ce.job)
 		}
 	}
-	b.r.n.submitReceipts(ctx, b.r.jobs, queue, to.agent.Relays, jobs...)
+	b.r.n.submitReceipts(ctx, b.r.jobs, queue, to.Agent.Relays, jobs...)
 	if b.r.n.sequential { // the jobs may need several requests, which the next entry's must not overlap
 		for _, j := range jobs {
 			_ = b.r.jobs.await(ctx, j) // awaitReceipt reports the result

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
 )
@@ -119,10 +120,10 @@ func (in *incoming) finishJoin(tx *store.Tx, row store.Contact) (handled bool, e
 func (in *incoming) replyRefused(ctx context.Context) error {
 	n, now := in.n, in.now
 	reply := contactPacket{
-		to:     peer{id: in.packet.From, agent: in.source, pin: in.state},
+		to:     peers.Peer{ID: in.packet.From, Agent: in.source, Pin: in.state},
 		permit: in.permit, kind: admission.Rejected, profile: in.contact.Profile, note: pairingNote(in.refusal, ""),
 	}
 	// If this fails, the holder's next request gets the reply or finds the card closed.
-	_, _ = in.jobs.call(ctx, "reply "+reply.to.id, func(ctx context.Context) error { return n.sendContact(ctx, reply, now) })
+	_, _ = in.jobs.call(ctx, "reply "+reply.to.ID, func(ctx context.Context) error { return n.sendContact(ctx, reply, now) })
 	return ctx.Err()
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -13,10 +14,10 @@ import (
 // pin is missing, it is still behind after a refresh, or the refresh failed
 // permanently.
 func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
-	if in.sender.pin == nil {
+	if in.sender.Pin == nil {
 		return true, nil
 	}
-	if !in.isBehind(in.sender.pin) {
+	if !in.isBehind(in.sender.Pin) {
 		return false, nil
 	}
 	if in.tx != nil {
@@ -34,18 +35,18 @@ func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
 		return true, in.loadSender(ctx)
 	}
 	in.sender = p
-	return in.isBehind(p.pin), nil
+	return in.isBehind(p.Pin), nil
 }
 
 // refreshed looks up the sender and returns it with the new descriptor.
-func (in *incoming) refreshed(ctx context.Context) (peer, error) {
+func (in *incoming) refreshed(ctx context.Context) (peers.Peer, error) {
 	n, before, now := in.n, in.sender, in.now
 	jobs, seq := in.jobs, in.packet.Signature.Seq
-	var after peer
-	_, err := jobs.call(ctx, "lookup "+before.id, func(ctx context.Context) (err error) {
-		after, err = n.refreshedTo(ctx, before, seq, now)
-		if err == nil && before.pin != nil && after.pin.LastHash() != before.pin.LastHash() {
-			jobs.noteRepinned(before.id)
+	var after peers.Peer
+	_, err := jobs.call(ctx, "lookup "+before.ID, func(ctx context.Context) (err error) {
+		after, err = n.peers.RefreshTo(ctx, before, seq, now)
+		if err == nil && before.Pin != nil && after.Pin.LastHash() != before.Pin.LastHash() {
+			jobs.noteRepinned(before.ID)
 		}
 		return err
 	})
@@ -92,7 +93,7 @@ func (in *incoming) awaitPin(why error) error {
 // defers nothing, because anyone could have forged it.
 func (in *incoming) checkOrder() error {
 	seq, waits := in.jobs.unpinned[in.packet.From]
-	if !waits || seq > in.sender.pin.Delegated().Seq {
+	if !waits || seq > in.sender.Pin.Delegated().Seq {
 		return nil
 	}
 	in.result.early = true

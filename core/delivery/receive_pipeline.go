@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/store"
@@ -25,7 +26,7 @@ type incoming struct {
 	ahead ahead
 
 	packet    *packet.Packet
-	sender    peer       // as the store held it at step 2
+	sender    peers.Peer // as the store held it at step 2
 	candidate bool       // the sender is not authenticated by a pin or by recovery data
 	state     *kel.State // the log that authenticates the packet; nil until it is known
 
@@ -101,7 +102,7 @@ func (in *incoming) run(ctx context.Context, raw wire.Value) error {
 
 // receivePinned runs steps 4 to 10 for a packet that the sender's pin can authenticate.
 func (in *incoming) receivePinned(ctx context.Context) error {
-	in.state = in.sender.pin
+	in.state = in.sender.Pin
 	if err := in.verifySignature(in.state); err != nil { // 4
 		return err
 	}

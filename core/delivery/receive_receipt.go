@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/admission"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/profile"
@@ -26,7 +27,7 @@ const maxPreparedAge = time.Second
 
 // outgoingReceipt is a receipt on its way. It does not refer to the packet that it answers.
 type outgoingReceipt struct {
-	to     peer // only its ID until the receipt is prepared
+	to     peers.Peer // only its ID until the receipt is prepared
 	body   ReceiptBody
 	now    int64
 	waited bool // in the queue, so the peer may have been blocked or removed
@@ -41,7 +42,7 @@ type outgoingReceipt struct {
 // newReceipt returns the unprepared receipt that the outcome calls for, or nil.
 func (in *incoming) newReceipt() *outgoingReceipt {
 	if body, due := in.receiptBody(); due {
-		return &outgoingReceipt{to: peer{id: in.packet.From}, body: body, now: in.now}
+		return &outgoingReceipt{to: peers.Peer{ID: in.packet.From}, body: body, now: in.now}
 	}
 	return nil
 }
@@ -75,7 +76,7 @@ func (n *Node) submitReceipts(ctx context.Context, d *dispatcher, queue string, 
 // submitReceipt queues the receipt that the outcome calls for and returns its job, or nil.
 func (in *incoming) submitReceipt(ctx context.Context) (j *job) {
 	if r := in.newReceipt(); r != nil {
-		j = newJob(receiptKey(r.to.id), r)
+		j = newJob(receiptKey(r.to.ID), r)
 		in.n.submitReceipts(ctx, in.jobs, j.key, nil, j)
 	}
 	return j
@@ -90,16 +91,16 @@ func (n *Node) sendReceipts(ctx context.Context, receipts ...*outgoingReceipt) {
 	var to route.Route
 	var parcels []*route.Parcel
 	for _, r := range receipts {
-		if !r.Done && (parcels == nil || slices.Equal(to.Relays, r.to.agent.Relays)) {
-			to.Relays, parcels = r.to.agent.Relays, append(parcels, &r.Parcel)
+		if !r.Done && (parcels == nil || slices.Equal(to.Relays, r.to.Agent.Relays)) {
+			to.Relays, parcels = r.to.Agent.Relays, append(parcels, &r.Parcel)
 		}
 	}
 	n.router.Post(ctx, to, parcels...)
 	for _, r := range receipts {
 		if r.Err != nil {
-			r.Err = n.unsent(ctx, r.to.id, r.body.MessageID, r.Err, r.now)
+			r.Err = n.unsent(ctx, r.to.ID, r.body.MessageID, r.Err, r.now)
 		} else if r.Done {
-			r.Err = n.recordIssued(ctx, r.to.id, r.renewal, r.now)
+			r.Err = n.peers.CommitIssued(ctx, r.to.ID, r.renewal, r.now)
 		}
 	}
 }
@@ -113,7 +114,7 @@ func (n *Node) resetSuperseded(ctx context.Context, receipts []*outgoingReceipt)
 		if r.Done || r.keys.to == nil {
 			continue
 		}
-		id := r.to.id
+		id := r.to.ID
 		if _, read := pins[id]; !read {
 			_ = n.store.View(ctx, func(tx *store.Tx) error {
 				pin, _, err := tx.Pin(id)
@@ -121,8 +122,8 @@ func (n *Node) resetSuperseded(ctx context.Context, receipts []*outgoingReceipt)
 				return err
 			})
 		}
-		if !bytes.Equal(pins[id], r.to.pin.Raw()) {
-			*r = outgoingReceipt{to: peer{id: id}, body: r.body, now: r.now, waited: r.waited}
+		if !bytes.Equal(pins[id], r.to.Pin.Raw()) {
+			*r = outgoingReceipt{to: peers.Peer{ID: id}, body: r.body, now: r.now, waited: r.waited}
 		}
 	}
 }
@@ -146,12 +147,12 @@ func (n *Node) sealReceipt(ctx context.Context, r *outgoingReceipt) {
 		r.Err = n.prepareLate(ctx, r)
 	case r.permit == nil: // a peer with a new signing key sends one, possibly after the packet being answered
 		r.Err = n.store.View(ctx, func(tx *store.Tx) (err error) {
-			r.permit, err = n.heldPermit(tx, r.to, r.keys.t)
+			r.permit, err = n.peers.HeldPermit(tx, r.to, r.keys.t)
 			return err
 		})
 	}
 	if r.Err == nil && r.keys.to != nil {
-		r.Packet, r.Err = n.sealWith(r.keys, r.to.id, suite.NewMessageID(), r.content)
+		r.Packet, r.Err = n.sealWith(r.keys, r.to.ID, suite.NewMessageID(), r.content)
 	}
 	r.Done, r.Permit = r.Packet == nil, rawPermit(r.permit)
 	if n.unposted != nil {
@@ -162,18 +163,18 @@ func (n *Node) sealReceipt(ctx context.Context, r *outgoingReceipt) {
 // prepareLate prepares a receipt outside the transaction of its packet. It may look the
 // peer up.
 func (n *Node) prepareLate(ctx context.Context, r *outgoingReceipt) error {
-	p, err := n.viewPeer(ctx, r.to.id, r.now)
-	if state := p.state(); err != nil || r.waited && state != admission.Admitted && state != admission.Pending {
+	p, err := n.peers.View(ctx, r.to.ID, r.now)
+	if state := p.State(); err != nil || r.waited && state != admission.Admitted && state != admission.Pending {
 		return err
 	}
-	if p, err = n.ensureAgent(ctx, p, r.now); err != nil {
+	if p, err = n.peers.EnsureAgent(ctx, p, r.now); err != nil {
 		return err
 	}
 	return n.store.Update(ctx, func(tx *store.Tx) error { return n.prepareReceipt(tx, &peerCache{}, p, r) })
 }
 
 // prepareReceipt builds a receipt for a peer with a usable descriptor.
-func (n *Node) prepareReceipt(tx *store.Tx, cache *peerCache, p peer, r *outgoingReceipt) (err error) {
+func (n *Node) prepareReceipt(tx *store.Tx, cache *peerCache, p peers.Peer, r *outgoingReceipt) (err error) {
 	r.to = p
 	if r.permit, r.renewal, err = n.receiptPermits(tx, cache, p, r.now); err != nil {
 		return err
@@ -183,27 +184,27 @@ func (n *Node) prepareReceipt(tx *store.Tx, cache *peerCache, p peer, r *outgoin
 		body.Permit = r.renewal.Value()
 	}
 	r.content = n.coreContent(profile.ReceiptType, body.Value())
-	r.keys, err = n.sealingKeys(tx, cache, p.id, p.agent.Prekey, r.now)
+	r.keys, err = n.sealingKeys(tx, cache, p.ID, p.Agent.Prekey, r.now)
 	return err
 }
 
 // receiptPermits returns the permit to present and the renewal to include; either may
 // be nil (05#delivery-permits, Renewal). 05 is silent on a peer that was never issued a
 // permit. If it is admitted, we send its first permit as a renewal.
-func (n *Node) receiptPermits(tx *store.Tx, cache *peerCache, p peer, now int64) (held, renewal *admission.Permit, err error) {
+func (n *Node) receiptPermits(tx *store.Tx, cache *peerCache, p peers.Peer, now int64) (held, renewal *admission.Permit, err error) {
 	if cache.permit != nil {
 		return *cache.permit, nil, nil
 	}
-	if held, err = n.heldPermit(tx, p, now); err != nil {
+	if held, err = n.peers.HeldPermit(tx, p, now); err != nil {
 		return nil, nil, err
 	}
-	issued, due, err := n.issuedPermit(tx, p.id, now)
-	if err != nil || !due || issued == nil && p.state() != admission.Admitted {
+	issued, due, err := n.peers.IssuedPermit(tx, p.ID, now)
+	if err != nil || !due || issued == nil && p.State() != admission.Admitted {
 		if err == nil {
 			cache.permit = &held
 		}
 		return held, nil, err
 	}
-	renewal, err = n.issue(p.id, now)
+	renewal, err = n.peers.IssuePermit(p.ID, now)
 	return held, renewal, err
 }

@@ -22,7 +22,7 @@ type recovery struct {
 // it was looked up before. A packet without a valid proof is treated as a contact
 // candidate.
 func (in *incoming) isRecoveryCandidate() bool {
-	unpinned := in.sender.state() == admission.Stranger || in.sender.pin == nil
+	unpinned := in.sender.State() == admission.Stranger || in.sender.Pin == nil
 	if !unpinned || in.content.Admission == nil || in.content.Type == profile.ContactType {
 		return false
 	}
@@ -42,11 +42,11 @@ func (in *incoming) isRecoveryCandidate() bool {
 func (in *incoming) authenticateRecovery() error {
 	r := in.recovery
 	in.recovery = nil
-	source, err := in.n.verifySource(in.packet.From, in.content.Admission.Source, in.sender.pin, in.now)
+	source, err := in.n.peers.VerifySource(in.packet.From, in.content.Admission.Source, in.sender.Pin, in.now)
 	if err != nil {
 		return drop(fault.Wrapf(fault.InvalidAuthorization, err, "content.admission.source"))
 	}
-	_, state, err := kel.Reconcile(in.sender.pin, source.State())
+	_, state, err := kel.Reconcile(in.sender.Pin, source.State())
 	if err != nil {
 		return drop(fault.Wrapf(fault.InvalidAuthorization, err, "content.admission.source"))
 	}
@@ -79,20 +79,20 @@ func (in *incoming) restore(tx *store.Tx) error {
 	if err := in.refuseRevoked(tx); err != nil {
 		return err
 	}
-	a, err := in.n.adopt(tx, from, in.recovery.source.Value(), in.now)
+	a, err := in.n.peers.Adopt(tx, from, in.recovery.source.Value(), in.now)
 	if err != nil {
 		return err
 	}
-	if a.pin.LastHash() != in.state.LastHash() {
+	if a.Pin.LastHash() != in.state.LastHash() {
 		return fault.New(fault.LockBusy, "the pinned log of %s changed, so the packet must be authenticated again", from)
 	}
-	in.sender.pin = a.pin
+	in.sender.Pin = a.Pin
 	// The sender presents the newest permit it holds. Any permit issued later did not
 	// arrive, so the proof replaces it.
-	if err := in.n.saveIssued(tx, from, in.recovery.proof); err != nil {
+	if err := in.n.peers.SaveIssued(tx, from, in.recovery.proof); err != nil {
 		return err
 	}
-	if err := in.n.hold(tx, from, a.pin, in.recovery.permit, in.now); err != nil {
+	if err := in.n.peers.HoldPermit(tx, from, a.Pin, in.recovery.permit, in.now); err != nil {
 		return err
 	}
 	if row.State == string(admission.Admitted) {

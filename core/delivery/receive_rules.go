@@ -15,7 +15,7 @@ import (
 
 // decideSender is the decision for a packet before its content is known (06#receive-pipeline step 2).
 func (in *incoming) decideSender() access.Decision {
-	return access.Decide(access.Facts{Stage: access.Receive, Peer: in.packet.From, State: in.sender.state()})
+	return access.Decide(access.Facts{Stage: access.Receive, Peer: in.packet.From, State: in.sender.State()})
 }
 
 // checkAccess is the decision for an authenticated message or file, in step 10.
@@ -25,7 +25,7 @@ func (in *incoming) checkAccess(tx *store.Tx) error {
 	if err != nil {
 		return err
 	}
-	f := access.Facts{Stage: access.Receive, Peer: m.Peer, State: in.sender.state(), Feature: access.Obstacle(o)}
+	f := access.Facts{Stage: access.Receive, Peer: m.Peer, State: in.sender.State(), Feature: access.Obstacle(o)}
 	if in.recovery != nil { // it has just been admitted again
 		f.State = admission.Admitted
 	}

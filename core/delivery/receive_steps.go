@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/prekey"
@@ -61,7 +62,7 @@ func (in *incoming) open(ctx context.Context) error {
 	var found bool
 	err := in.view(ctx, func(tx *store.Tx) error {
 		k, ok, err := tx.Prekey(in.packet.Prekey)
-		if err != nil || !ok || !mayOpen(k, in.packet.From, in.now) {
+		if err != nil || !ok || !peers.MayOpen(k, in.packet.From, in.now) {
 			return err
 		}
 		found, in.peerKey = true, k.Peer != ""
@@ -160,7 +161,7 @@ func (in *incoming) checkReceipt(ctx context.Context) (err error) {
 		return errNeedsNetwork
 	}
 	if p, err := in.refreshed(ctx); err == nil {
-		in.current = p.agent.PrekeyID
+		in.current = p.Agent.PrekeyID
 	}
 	return ctx.Err()
 }
@@ -204,7 +205,7 @@ func (in *incoming) applyPrekeys(tx *store.Tx) error {
 	return in.recordHeld(tx, prekey.Carried{
 		PublicKey: in.content.Prekey,
 		Timestamp: in.packet.Timestamp,
-		Pin:       in.sender.pin.LastHash(),
+		Pin:       in.sender.Pin.LastHash(),
 		Contact:   in.contentType() == profile.ContactType,
 	})
 }

@@ -1,4 +1,4 @@
-package delivery
+package peers
 
 import (
 	"context"
@@ -27,8 +27,8 @@ type Found struct {
 //
 // Codes: unknown_peer if no relay knows the peer, a transient code if a relay could not
 // be reached, otherwise the code of the verification failure.
-func (n *Node) Lookup(ctx context.Context, id string, now int64) (Found, error) {
-	return n.lookup(ctx, id, 0, now)
+func (d *Directory) Lookup(ctx context.Context, id string, now int64) (Found, error) {
+	return d.lookup(ctx, id, 0, now)
 }
 
 // errOlderLog is how a lookup passes over a relay that has missed a key change.
@@ -36,21 +36,21 @@ var errOlderLog = errors.New("the relay serves older keys")
 
 // lookup is Lookup for a log that reaches a delegation's seq. If a peer has several
 // relays, one that serves an older log is used only if no other can have a newer one.
-func (n *Node) lookup(ctx context.Context, id string, seq, now int64) (Found, error) {
-	p, groups, err := n.lookupRelays(ctx, id, now)
+func (d *Directory) lookup(ctx context.Context, id string, seq, now int64) (Found, error) {
+	p, groups, err := d.lookupRelays(ctx, id, now)
 	if err != nil {
 		return Found{}, err
 	}
 	failure := error(fault.New(fault.UnknownPeer, "no relay knows %s", id))
-	if p.agent != nil && p.agent.ExpiresAt <= now {
-		failure = errOffline(id)
+	if p.Agent != nil && p.Agent.ExpiresAt <= now {
+		failure = OfflineError(id)
 	}
 	var mu sync.Mutex
 	found := map[string]Found{} // by relay
-	several := p.agent != nil && len(p.agent.Relays) > 1
+	several := p.Agent != nil && len(p.Agent.Relays) > 1
 	for _, relays := range groups {
-		by, failures := n.router.Try(ctx, relays, now, func(ctx context.Context, relay string) error {
-			f, err := n.lookupAt(ctx, relay, p, now)
+		by, failures := d.router.Try(ctx, relays, now, func(ctx context.Context, relay string) error {
+			f, err := d.LookupAt(ctx, relay, p, now)
 			if err != nil {
 				return err
 			}
@@ -73,7 +73,7 @@ func (n *Node) lookup(ctx context.Context, id string, seq, now int64) (Found, er
 				failure = f.Err
 			}
 		}
-		if by == "" && !isTransient(failure) {
+		if by == "" && (errors.Is(failure, context.Canceled) || !fault.CodeOf(failure).Retryable()) {
 			by = older
 		}
 		if by != "" {
@@ -81,7 +81,7 @@ func (n *Node) lookup(ctx context.Context, id string, seq, now int64) (Found, er
 		}
 	}
 	if errors.Is(failure, fault.UnknownPeer) {
-		n.unknown.add(id, now)
+		d.unknown.Add(id, now)
 	}
 	return Found{}, failure
 }
@@ -104,15 +104,15 @@ func weight(err error) int {
 // good enough, because a lookup is anonymous (04#caching). If the descriptor's key is
 // superseded, the card's home is skipped: a thief of that key could have signed the
 // card record too.
-func (n *Node) lookupRelays(ctx context.Context, id string, now int64) (p peer, groups [][]string, err error) {
+func (d *Directory) lookupRelays(ctx context.Context, id string, now int64) (p Peer, groups [][]string, err error) {
 	var relays []string
-	err = n.store.View(ctx, func(tx *store.Tx) error {
-		if p, err = n.loadPeer(tx, id, now); err != nil {
+	err = d.store.View(ctx, func(tx *store.Tx) error {
+		if p, err = d.Load(tx, id, now); err != nil {
 			return err
 		}
-		if p.agent != nil {
-			relays = append(relays, p.agent.Relays...)
-			if p.pin == nil || p.agent.KELEnd() != p.pin.LastHash() {
+		if p.Agent != nil {
+			relays = append(relays, p.Agent.Relays...)
+			if p.Pin == nil || p.Agent.KELEnd() != p.Pin.LastHash() {
 				return nil
 			}
 		}
@@ -123,7 +123,7 @@ func (n *Node) lookupRelays(ctx context.Context, id string, now int64) (p peer, 
 		bundle, err := descriptor.DecodeStoredCard(card.Raw)
 		switch {
 		case err != nil:
-		case p.agent != nil && HasMoved(p.agent, bundle):
+		case p.Agent != nil && HasMoved(p.Agent, bundle):
 			relays = slices.Insert(relays, 0, bundle.Home)
 		default:
 			relays = append(relays, bundle.Home)
@@ -144,8 +144,8 @@ func (n *Node) lookupRelays(ctx context.Context, id string, now int64) (p peer, 
 			groups[len(groups)-1] = append(groups[len(groups)-1], relay)
 		}
 	}
-	add(relays, p.agent != nil && len(p.agent.Relays) > 1)
-	add(slices.Concat([]string{n.home}, n.moreRelays), true)
+	add(relays, p.Agent != nil && len(p.Agent.Relays) > 1)
+	add(d.ownRelays, true)
 	return p, groups, err
 }
 
@@ -156,91 +156,89 @@ func HasMoved(agent *descriptor.PublishedAgent, card *descriptor.CardBundle) boo
 	return card.IssuedAt > agent.IssuedAt && !slices.Contains(agent.Relays, card.Home)
 }
 
-func (n *Node) lookupAt(ctx context.Context, relay string, p peer, now int64) (Found, error) {
-	published, err := n.net.Lookup(ctx, relay, p.id)
+func (d *Directory) LookupAt(ctx context.Context, relay string, p Peer, now int64) (Found, error) {
+	published, err := d.net.Lookup(ctx, relay, p.ID)
 	if err != nil {
 		return Found{}, err
 	}
-	found, err := n.adoptFound(ctx, p, published, now)
-	if err != nil && p.state() == admission.Admitted {
-		err = n.explainAbsence(p.id, published, err, now)
+	found, err := d.AdoptFound(ctx, p, published, now)
+	if err != nil && p.State() == admission.Admitted {
+		err = d.explainAbsence(p.ID, published, err, now)
 	}
 	return found, err
 }
 
-// ImportAgent adopts a PublishedAgent that was shared out of band, as if a relay had
-// served it.
-//
-// Codes: invalid_argument for this identity's own, those of 04#verification, and
-// stale_descriptor or stale_peer_binding if it is not usable now.
-func (n *Node) ImportAgent(ctx context.Context, published wire.Value, now int64) (Found, error) {
-	id := descriptor.StatedID(published)
-	if !wire.IsACEID(id) {
-		return Found{}, fault.New(fault.InvalidAuthorization, "descriptor.aceId: %.80q is not an ACE ID", id)
-	}
-	if err := n.checkOther(id); err != nil {
-		return Found{}, err
-	}
-	p, err := n.viewPeer(ctx, id, now)
-	if err != nil {
-		return Found{}, err
-	}
-	return n.adoptFound(ctx, p, published, now)
-}
-
-// adoptFound pins a peer's PublishedAgent and returns the descriptor to use.
-func (n *Node) adoptFound(ctx context.Context, p peer, published wire.Value, now int64) (Found, error) {
-	var a adopted
-	err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
-		a, err = n.adopt(tx, p.id, published, now)
+// AdoptFound pins a peer's PublishedAgent and returns the descriptor to use.
+func (d *Directory) AdoptFound(ctx context.Context, p Peer, published wire.Value, now int64) (Found, error) {
+	var a Adopted
+	err := d.store.Update(ctx, func(tx *store.Tx) (err error) {
+		a, err = d.Adopt(tx, p.ID, published, now)
 		return err
 	})
 	if err != nil {
-		return Found{}, n.noteConflict(ctx, p.id, err, now)
+		return Found{}, d.NoteConflict(ctx, p.ID, err, now)
 	}
-	found := Found{Agent: a.agent, Pin: a.pin, Outcome: a.outcome}
-	if a.refused != nil {
+	found := Found{Agent: a.Agent, Pin: a.Pin, Outcome: a.Outcome}
+	if a.Refused != nil {
 		// 04#caching: an older descriptor does not replace a usable cached one.
-		found.Agent = p.agent
+		found.Agent = p.Agent
 	}
-	if !(peer{agent: found.Agent, pin: a.pin}).usable(now) {
-		if a.refused != nil {
-			return Found{}, a.refused
+	if !(Peer{Agent: found.Agent, Pin: a.Pin}).Usable(now) {
+		if a.Refused != nil {
+			return Found{}, a.Refused
 		}
-		return Found{}, fault.New(fault.StalePeerBinding, "the published keys of %s are older than the known ones", p.id)
+		return Found{}, fault.New(fault.StalePeerBinding, "the published keys of %s are older than the known ones", p.ID)
 	}
 	return found, nil
 }
 
-// ensureAgent returns the peer with a usable descriptor, refreshing one that is
+// EnsureAgent returns the peer with a usable descriptor, refreshing one that is
 // missing, expired or stale. If the refresh fails, there is no fallback to a stale
 // descriptor (04#caching).
-func (n *Node) ensureAgent(ctx context.Context, p peer, now int64) (peer, error) {
-	if p.usable(now) {
+func (d *Directory) EnsureAgent(ctx context.Context, p Peer, now int64) (Peer, error) {
+	if p.Usable(now) {
 		return p, nil
 	}
-	return n.refreshed(ctx, p, now)
+	return d.Refresh(ctx, p, now)
 }
 
-func (n *Node) refreshed(ctx context.Context, p peer, now int64) (peer, error) {
-	return n.refreshedTo(ctx, p, 0, now)
+func (d *Directory) Refresh(ctx context.Context, p Peer, now int64) (Peer, error) {
+	return d.RefreshTo(ctx, p, 0, now)
 }
 
-// refreshedTo is refreshed with the seq of [Node.lookup].
-func (n *Node) refreshedTo(ctx context.Context, p peer, seq, now int64) (peer, error) {
-	found, err := n.lookup(ctx, p.id, seq, now)
+// RefreshTo is refreshed with the seq of [Directory.lookup].
+func (d *Directory) RefreshTo(ctx context.Context, p Peer, seq, now int64) (Peer, error) {
+	found, err := d.lookup(ctx, p.ID, seq, now)
 	if err != nil {
 		return p, err
 	}
-	p.agent, p.pin = found.Agent, found.Pin
+	p.Agent, p.Pin = found.Agent, found.Pin
 	return p, nil
 }
 
-// PinnedLog returns a peer's pinned log, or nil (01#pinning). Code: storage_failed.
-func (n *Node) PinnedLog(ctx context.Context, id string, now int64) (pin *kel.State, err error) {
-	err = n.store.View(ctx, func(tx *store.Tx) error {
-		pin, err = n.loadPin(tx, id, now)
-		return err
-	})
-	return pin, err
+// explainAbsence replaces a verification failure if a contact's descriptor or signing key
+// has merely expired. That happens to anyone who is away, and says nothing against the peer.
+// Nothing of published is trusted: a relay may just as well serve no descriptor.
+func (d *Directory) explainAbsence(id string, published wire.Value, failure error, now int64) error {
+	if code := fault.CodeOf(failure); code == "" || code.Retryable() || code == fault.KELConflict {
+		return failure
+	}
+	log, _ := published.Get("kel")
+	state, err := d.verify.KELs.Verify(log, now)
+	if err != nil || state.ACEID() != id {
+		return failure
+	}
+	if state.Delegated() != nil && !state.Usable(now) {
+		return fault.New(fault.UnknownPeer, "the signing key of %s has expired; the peer is reachable again when it has a new one", id)
+	}
+	document, _ := published.Get("descriptor")
+	member, _ := document.Get("expiresAt")
+	if at, ok := member.AsInt(); ok && at <= now {
+		return OfflineError(id)
+	}
+	return failure
+}
+
+func OfflineError(id string) error {
+	return fault.New(fault.UnknownPeer, "%s has probably been offline for more than a week", id)
 }

@@ -1,4 +1,4 @@
-package delivery
+package peers
 
 import (
 	"github.com/ace-toolkit/ace/core/prekey"
@@ -7,9 +7,9 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// loadIssuer returns the keys offered to a peer, without their seeds
+// LoadIssuer returns the keys offered to a peer, without their seeds
 // (04#peer-prekeys).
-func loadIssuer(tx *store.Tx, peer string) (prekey.Issuer, error) {
+func LoadIssuer(tx *store.Tx, peer string) (prekey.Issuer, error) {
 	kept, err := tx.PublicPrekeys(peer)
 	i := prekey.Issuer{Peer: peer}
 	for _, k := range kept {
@@ -26,8 +26,8 @@ func offerOf(k store.Prekey) *prekey.Offer {
 	return &prekey.Offer{Key: prekey.Key{ID: k.ID, PublicKey: k.PublicKey}, Carried: k.At}
 }
 
-// saveIssuer stores the changes between two states of an issuer.
-func saveIssuer(tx *store.Tx, before, after prekey.Issuer, deleted []prekey.Key) error {
+// SaveIssuer stores the changes between two states of an issuer.
+func SaveIssuer(tx *store.Tx, before, after prekey.Issuer, deleted []prekey.Key) error {
 	for _, k := range deleted {
 		if err := tx.DeletePrekey(k.ID); err != nil {
 			return err
@@ -69,7 +69,7 @@ func LoadPublished(tx *store.Tx) (prekey.Published, error) {
 // (04#prekey). The caller publishes a descriptor with the new key.
 //
 // A restored backup has no current prekey, and admitted peers may still use the lost
-// one. They are all marked as needing the new descriptor; see [Node.RefreshesDue].
+// one. They are all marked as needing the new descriptor; see [Directory.RefreshesDue].
 func RotatePublished(tx *store.Tx, now int64) (publicKey []byte, err error) {
 	before, err := LoadPublished(tx)
 	if err != nil {
@@ -109,10 +109,10 @@ func DestroyPublished(p prekey.Published) {
 	}
 }
 
-// mayOpen reports whether a stored prekey may decrypt a packet from the given sender. A
+// MayOpen reports whether a stored prekey may decrypt a packet from the given sender. A
 // published prekey serves any sender, and a peer prekey only the peer it was offered to
 // (03#encryption).
-func mayOpen(k store.Prekey, from string, now int64) bool {
+func MayOpen(k store.Prekey, from string, now int64) bool {
 	var ok bool
 	switch {
 	case k.Slot == store.SlotCurrent:
@@ -125,14 +125,14 @@ func mayOpen(k store.Prekey, from string, now int64) bool {
 	return ok
 }
 
-// deleteEndedSeeds deletes the seeds whose retention has expired. 04#prekey requires
+// DeleteExpiredSeeds deletes the seeds whose retention has expired. 04#prekey requires
 // that whenever a packet is opened.
-func deleteEndedSeeds(tx *store.Tx, now int64) error {
+func DeleteExpiredSeeds(tx *store.Tx, now int64) error {
 	return tx.DeletePrekeys(now - wire.OfflineWindowSeconds)
 }
 
-// loadHeld returns the prekey held from a peer (04#peer-prekeys).
-func loadHeld(tx *store.Tx, peer string) (prekey.Held, error) {
+// LoadHeldPrekey returns the prekey held from a peer (04#peer-prekeys).
+func LoadHeldPrekey(tx *store.Tx, peer string) (prekey.Held, error) {
 	h, ok, err := tx.HeldPrekey(peer)
 	if err != nil || !ok {
 		return prekey.Held{}, err
@@ -140,10 +140,10 @@ func loadHeld(tx *store.Tx, peer string) (prekey.Held, error) {
 	return prekey.Held{ID: suite.Hex256(h.PublicKey), PublicKey: h.PublicKey, Timestamp: h.Timestamp, Pin: h.Pin}, nil
 }
 
-// dropHeld deletes the prekey held from a peer if it has the given ID, and reports
+// DropHeldPrekey deletes the prekey held from a peer if it has the given ID, and reports
 // whether it did.
-func dropHeld(tx *store.Tx, from, id string) (bool, error) {
-	held, err := loadHeld(tx, from)
+func DropHeldPrekey(tx *store.Tx, from, id string) (bool, error) {
+	held, err := LoadHeldPrekey(tx, from)
 	if err != nil {
 		return false, err
 	}

@@ -1,4 +1,4 @@
-package delivery
+package peers
 
 import (
 	"context"
@@ -14,9 +14,9 @@ import (
 // and pinned handle. AdoptCard does not pin a log.
 //
 // Codes: those of 04#card-record, stale_descriptor, invalid_authorization.
-func (n *Node) AdoptCard(ctx context.Context, id string, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
-	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if bundle, err = n.verifyCard(tx, served, now); err != nil {
+func (d *Directory) AdoptCard(ctx context.Context, id string, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
+	err = d.store.Update(ctx, func(tx *store.Tx) error {
+		if bundle, err = d.verifyCard(tx, served, now); err != nil {
 			return err
 		}
 		if bundle.ACEID != id {
@@ -31,17 +31,17 @@ func (n *Node) AdoptCard(ctx context.Context, id string, served wire.Value, now 
 		}
 		return keepCard(tx, bundle)
 	})
-	return bundle, n.noteConflict(ctx, id, err, now)
+	return bundle, d.NoteConflict(ctx, id, err, now)
 }
 
-// AdoptResolved is like [Node.AdoptCard], for the result of resolving a handle. It also
+// AdoptResolved is like [Directory.AdoptCard], for the result of resolving a handle. It also
 // checks that the record names that home and handle. The first resolution pins the
 // handle to the ACE ID (04#card-record).
 //
 // Codes: those of AdoptCard, unknown_peer.
-func (n *Node) AdoptResolved(ctx context.Context, a descriptor.HandleAddress, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
-	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if bundle, err = n.verifyCard(tx, served, now); err != nil {
+func (d *Directory) AdoptResolved(ctx context.Context, a descriptor.HandleAddress, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
+	err = d.store.Update(ctx, func(tx *store.Tx) error {
+		if bundle, err = d.verifyCard(tx, served, now); err != nil {
 			return err
 		}
 		pinnedID, err := tx.HandlePin(a.Home, a.Name)
@@ -60,17 +60,17 @@ func (n *Node) AdoptResolved(ctx context.Context, a descriptor.HandleAddress, se
 		}
 		return keepCard(tx, bundle)
 	})
-	return bundle, n.noteConflict(ctx, statedID(served), err, now)
+	return bundle, d.NoteConflict(ctx, statedID(served), err, now)
 }
 
-// AdoptListed is like [Node.AdoptCard], for an entry in a relay's directory. A relay
+// AdoptListed is like [Directory.AdoptCard], for an entry in a relay's directory. A relay
 // can list any number of entries, so only the horizon is stored for an unknown
 // identity.
 //
 // Codes: those of AdoptCard.
-func (n *Node) AdoptListed(ctx context.Context, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
-	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if bundle, err = n.verifyCard(tx, served, now); err != nil {
+func (d *Directory) AdoptListed(ctx context.Context, served wire.Value, now int64) (bundle *descriptor.CardBundle, err error) {
+	err = d.store.Update(ctx, func(tx *store.Tx) error {
+		if bundle, err = d.verifyCard(tx, served, now); err != nil {
 			return err
 		}
 		handle, err := tx.PinnedHandle(bundle.ACEID, bundle.Home)
@@ -81,10 +81,10 @@ func (n *Node) AdoptListed(ctx context.Context, served wire.Value, now int64) (b
 			return err
 		}
 		kept, _, err := tx.Card(bundle.ACEID)
-		if err != nil || bundle.ACEID == n.id.ACEID() || kept.IssuedAt >= bundle.IssuedAt {
+		if err != nil || bundle.ACEID == d.id.ACEID() || kept.IssuedAt >= bundle.IssuedAt {
 			return err
 		}
-		pin, err := n.loadPin(tx, bundle.ACEID, now)
+		pin, err := d.LoadPin(tx, bundle.ACEID, now)
 		if err != nil {
 			return err
 		}
@@ -97,12 +97,12 @@ func (n *Node) AdoptListed(ctx context.Context, served wire.Value, now int64) (b
 }
 
 // verifyCard verifies a card against the pin and horizon of the identity it names.
-func (n *Node) verifyCard(tx *store.Tx, served wire.Value, now int64) (*descriptor.CardBundle, error) {
-	o := n.verify
+func (d *Directory) verifyCard(tx *store.Tx, served wire.Value, now int64) (*descriptor.CardBundle, error) {
+	o := d.verify
 	id := statedID(served)
 	if wire.IsACEID(id) {
 		var err error
-		if o.Pin, err = n.loadPin(tx, id, now); err != nil {
+		if o.Pin, err = d.LoadPin(tx, id, now); err != nil {
 			return nil, err
 		}
 	}

@@ -1,4 +1,4 @@
-package delivery
+package peers
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ func (p *parseCache[T]) read(name string, raw []byte, parse func([]byte) (T, err
 		p.rows = map[string]parsedRow[T]{}
 	}
 	for other := range p.rows {
-		if len(p.rows) < cachedLogs {
+		if len(p.rows) < CacheSize {
 			break
 		}
 		delete(p.rows, other) // evict an arbitrary row
