@@ -46,7 +46,7 @@ func (s *FileSender) checkRelay(ctx context.Context, now int64) (offersDue bool,
 		return false, err
 	}
 	s.checkAfter = now + min(max((now-max(r.PostedAt, r.HeardAt))/4, minCheckSeconds), maxCheckSeconds)
-	gone := s.n.goneRelays(ctx, s.peer, holders, now)
+	gone := s.n.files.goneRelays(ctx, s.peer, holders, now)
 	if len(gone) == 0 {
 		return false, nil
 	}
@@ -86,10 +86,10 @@ func relayedOffers(tx *store.Tx, peer string) (entries []store.OutboxEntry, err 
 }
 
 // answers reports whether a relay responds to a lookup.
-func (n *Node) answers(ctx context.Context, relay, id string) bool {
+func (o *outgoingFiles) answers(ctx context.Context, relay, id string) bool {
 	ctx, cancel := context.WithTimeout(ctx, relayCheckTimeout)
 	defer cancel()
-	_, err := n.net.Lookup(ctx, relay, id)
+	_, err := o.n.net.Lookup(ctx, relay, id)
 	return !isTransient(err) && ctx.Err() == nil
 }
 
@@ -110,20 +110,20 @@ func (s *FileSender) refreshAfterSetback(ctx context.Context, next plannedFlight
 
 // goneRelays returns the holders that a peer no longer lists or that do not answer. It
 // returns none unless another relay of the peer answers.
-func (n *Node) goneRelays(ctx context.Context, id string, holders []string, now int64) []string {
-	p, err := n.peers.View(ctx, id, now)
+func (o *outgoingFiles) goneRelays(ctx context.Context, id string, holders []string, now int64) []string {
+	p, err := o.n.peers.View(ctx, id, now)
 	if err != nil || p.Agent == nil {
 		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, relayCheckTimeout)
 	defer cancel()
-	if refreshed, err := n.peers.Refresh(limited, p, now); err == nil {
+	if refreshed, err := o.n.peers.Refresh(limited, p, now); err == nil {
 		p = refreshed
 	}
 	if slices.Equal(holders, p.Agent.Relays) && len(holders) == 1 {
 		return nil
 	}
-	working := slices.DeleteFunc(slices.Clone(p.Agent.Relays), func(relay string) bool { return !n.answers(ctx, relay, id) })
+	working := slices.DeleteFunc(slices.Clone(p.Agent.Relays), func(relay string) bool { return !o.answers(ctx, relay, id) })
 	if len(working) == 0 {
 		return nil
 	}

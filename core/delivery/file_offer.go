@@ -36,7 +36,7 @@ func (n *Node) contentToSend(ctx context.Context, e store.OutboxEntry) (packet.C
 	if err != nil {
 		return c, err
 	}
-	offer, err := n.fileContent(fileoffer.ID, fileoffer.Offer{File: info, Relay: f.Source.Relay, UploadID: f.Source.UploadID, Key: f.Key}.Body())
+	offer, err := n.files.fileContent(fileoffer.ID, fileoffer.Offer{File: info, Relay: f.Source.Relay, UploadID: f.Source.UploadID, Key: f.Key}.Body())
 	offer.ThreadID = c.ThreadID
 	return offer, err
 }

@@ -106,7 +106,7 @@ func (s *FileSender) postGroup(ctx context.Context, group []plannedFlight, now i
 		if f.Part == store.SyncPart {
 			link = route.LinkAndRelays
 		}
-		content, err := s.n.flightContent(f)
+		content, err := s.n.files.flightContent(f)
 		if err != nil {
 			f.done, f.err = true, err
 			continue
@@ -132,11 +132,11 @@ func (s *FileSender) postGroup(ctx context.Context, group []plannedFlight, now i
 	return !slices.ContainsFunc(results, func(r *route.Parcel) bool { return r.Err != nil })
 }
 
-func (n *Node) flightContent(f *plannedFlight) (c packet.Content, err error) {
+func (o *outgoingFiles) flightContent(f *plannedFlight) (c packet.Content, err error) {
 	if f.Part == store.SyncPart {
-		return n.fileContent(filepart.SyncType, filepart.SyncBody(f.FileID, f.file.Parts))
+		return o.fileContent(filepart.SyncType, filepart.SyncBody(f.FileID, f.file.Parts))
 	}
-	blob, err := n.store.OpenBlob(*f.file)
+	blob, err := o.n.store.OpenBlob(*f.file)
 	if err != nil {
 		return c, err
 	}
@@ -144,7 +144,7 @@ func (n *Node) flightContent(f *plannedFlight) (c packet.Content, err error) {
 	part := filepart.Part{FileID: f.FileID, FileSize: f.file.Size, Index: f.Part}
 	readErr := blob.Use(f.Part, func(data []byte) {
 		part.Data = data
-		c, err = n.fileContent(filepart.PartType, part.Body())
+		c, err = o.fileContent(filepart.PartType, part.Body())
 	})
 	return c, cmp.Or(readErr, err)
 }

@@ -83,6 +83,6 @@ func (u *uploader) partsCanLeave(ctx context.Context, f store.File) bool {
 	})
 	return err == nil && p.Agent != nil && slices.ContainsFunc(p.Agent.Relays, func(relay string) bool {
 		refuses := relay == r.LimitedRelay && f.Size >= r.LimitedBytes
-		return !refuses && !u.isUnresponsive(relay) && u.n.answers(ctx, relay, u.peer)
+		return !refuses && !u.isUnresponsive(relay) && u.n.files.answers(ctx, relay, u.peer)
 	})
 }

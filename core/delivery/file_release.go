@@ -19,20 +19,22 @@ const releaseRetrySeconds = 60
 // Release deletes the uploads that no file needs from the identity's relays. It finds
 // them from the stored files, so it does not matter how a file has ended. An upload stays
 // listed until its relay has confirmed the release or has let it expire.
-func (u uploads) Release(ctx context.Context) error { return u.n.releaseUploads(ctx, true, u.clock()) }
+func (u uploads) Release(ctx context.Context) error {
+	return u.n.files.releaseUploads(ctx, true, u.clock())
+}
 
 // ReleaseNew is Release without the uploads whose release has failed before.
 func (u uploads) ReleaseNew(ctx context.Context) error {
-	return u.n.releaseUploads(ctx, false, u.clock())
+	return u.n.files.releaseUploads(ctx, false, u.clock())
 }
 
-func (n *Node) releaseUploads(ctx context.Context, retry bool, now int64) error {
-	net, ok := n.net.(uploadNet)
-	if !ok || !n.store.HasHadFiles() {
+func (o *outgoingFiles) releaseUploads(ctx context.Context, retry bool, now int64) error {
+	net, ok := o.n.net.(uploadNet)
+	if !ok || !o.n.store.HasHadFiles() {
 		return nil
 	}
 	var unused []transfer.Upload
-	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
+	err := o.n.store.View(ctx, func(tx *store.Tx) (err error) {
 		unused, err = tx.Uploads().Unused(now)
 		return err
 	})
@@ -42,13 +44,13 @@ func (n *Node) releaseUploads(ctx context.Context, retry bool, now int64) error 
 		if awaited || u.ReleaseAt != 0 && !retry {
 			continue
 		}
-		at, failed := n.files.releaseFailed.Load(u.Relay)
+		at, failed := o.releaseFailed.Load(u.Relay)
 		paused := failed && at.(int64) <= now && now < at.(int64)+releaseRetrySeconds
 		if u.ReleaseAt > now && (paused || u.Leased) {
 			continue
 		}
 		retired := false
-		if err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
+		if err := o.n.store.Update(ctx, func(tx *store.Tx) (err error) {
 			retired, err = tx.Uploads().Retire(u.ID, now+releaseRetrySeconds)
 			return err
 		}); err != nil {
@@ -59,11 +61,11 @@ func (n *Node) releaseUploads(ctx context.Context, retry bool, now int64) error 
 		}
 		failure := release(ctx, net, u, now)
 		if down[u.Relay] = failure != nil; failure != nil {
-			n.files.releaseFailed.Store(u.Relay, now)
+			o.releaseFailed.Store(u.Relay, now)
 		}
 		// A process that is still uploading may create the upload again, and then releases it.
 		if !u.Leased && (failure == nil || now > u.PutAt+2*wire.OfflineWindowSeconds) {
-			forgetErr := n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.Uploads().Forget(u.ID) })
+			forgetErr := o.n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.Uploads().Forget(u.ID) })
 			err = cmp.Or(err, forgetErr)
 		} else {
 			err = cmp.Or(err, failure)

@@ -51,15 +51,15 @@ func checkFileMessage(m Message) error {
 
 // ensureTakesFiles fails unless the peer's descriptor lists the file profile. It looks
 // the peer up again before it gives up, because the profile may be new.
-func (n *Node) ensureTakesFiles(ctx context.Context, id string, now int64) error {
+func (o *outgoingFiles) ensureTakesFiles(ctx context.Context, id string, now int64) error {
 	listed := func(p peers.Peer) bool {
 		return slices.Contains(p.Agent.Profiles, descriptor.Profile{ID: file.ID, Digest: file.Manifest().Digest})
 	}
-	p, err := n.peers.View(ctx, id, now)
+	p, err := o.n.peers.View(ctx, id, now)
 	if err != nil || listed(p) {
 		return err
 	}
-	if p, err = n.peers.Refresh(ctx, p, now); err != nil || listed(p) {
+	if p, err = o.n.peers.Refresh(ctx, p, now); err != nil || listed(p) {
 		return err
 	}
 	return fault.Wrap(fault.UnsupportedSchema, ErrPeerLacksFiles)
@@ -82,18 +82,20 @@ func addFile(tx *store.Tx, e store.OutboxEntry, staged *store.Staged) error {
 	return tx.SaveFile(f)
 }
 
-// fileState is what a process knows about its transfers beyond the store.
-type fileState struct {
-	releaseFailed sync.Map // by relay, when a release last failed
+// outgoingFiles has the state and the operations that a node's file senders and uploaders share.
+type outgoingFiles struct {
+	n             *Node
+	work          chan struct{} // see Node.FileWork
+	releaseFailed sync.Map      // by relay, when a release last failed
 }
 
 // FileWork receives a value when a [FileSender] may have something new to send.
-func (n *Node) FileWork() <-chan struct{} { return n.fileWork }
+func (n *Node) FileWork() <-chan struct{} { return n.files.work }
 
 // AnnounceFileWork signals [Node.FileWork]. It does not block.
 func (n *Node) AnnounceFileWork() {
 	select {
-	case n.fileWork <- struct{}{}:
+	case n.files.work <- struct{}{}:
 	default:
 	}
 }
@@ -195,7 +197,7 @@ func (s *FileSender) Round(ctx context.Context, now int64) (more bool, err error
 	case err != nil:
 		return false, err
 	case len(cancelled) > 0:
-		return true, s.n.sendCancellations(ctx, cancelled, now)
+		return true, s.n.files.sendCancellations(ctx, cancelled, now)
 	}
 	attempted, busy, err := s.attemptMessages(ctx, due, now)
 	if err == nil && attempted && s.uploader != nil {
@@ -263,8 +265,8 @@ func (s *FileSender) attemptMessages(ctx context.Context, ids []string, now int6
 }
 
 // fileContent returns the content of a packet that bypasses the outbox.
-func (n *Node) fileContent(messageType string, body wire.Value) (packet.Content, error) {
-	message, ok := n.profiles.Type(messageType)
+func (o *outgoingFiles) fileContent(messageType string, body wire.Value) (packet.Content, error) {
+	message, ok := o.n.profiles.Type(messageType)
 	if !ok {
 		return packet.Content{}, fault.New(fault.UnsupportedSchema, "the profile %s is no longer enabled", file.ID)
 	}
@@ -282,24 +284,24 @@ func (n *Node) CancelFile(ctx context.Context, peer, id string, now int64) error
 	if err != nil || f.State != store.FileCancelling {
 		return err
 	}
-	return n.sendCancellations(ctx, []store.File{f}, now)
+	return n.files.sendCancellations(ctx, []store.File{f}, now)
 }
 
 // sendCancellations tells the recipient to delete the parts of abandoned files. It gives
 // up after seven days, or after a permanent failure.
-func (n *Node) sendCancellations(ctx context.Context, files []store.File, now int64) error {
+func (o *outgoingFiles) sendCancellations(ctx context.Context, files []store.File, now int64) error {
 	var failure error
 	packets := make([]unqueued, len(files))
 	for i, f := range files {
 		packets[i].messageID = suite.NewMessageID()
-		packets[i].content, failure = n.fileContent(filepart.CancelType, filepart.CancelBody(f.MessageID))
+		packets[i].content, failure = o.fileContent(filepart.CancelType, filepart.CancelBody(f.MessageID))
 	}
 	var results []*route.Parcel
 	if failure == nil {
-		results, failure = n.postUnqueued(ctx, files[0].Peer, route.LinkAndRelays, now, packets...)
+		results, failure = o.n.postUnqueued(ctx, files[0].Peer, route.LinkAndRelays, now, packets...)
 	}
 	var pending error
-	err := n.store.Update(ctx, func(tx *store.Tx) error {
+	err := o.n.store.Update(ctx, func(tx *store.Tx) error {
 		for i, f := range files {
 			if i < len(results) && results[i].Done { // later packets share the first failure
 				failure = results[i].Err

@@ -273,7 +273,7 @@ func (u *uploader) put(ctx context.Context, f store.File, relay string) error {
 		if err := markRenewed(tx, f, up, u.clock()); err != nil {
 			return err
 		}
-		return u.n.markUploaded(tx, f.Blob, up, u.clock())
+		return u.n.files.markUploaded(tx, f.Blob, up, u.clock())
 	})
 	return cmp.Or(failure, saveErr)
 }
@@ -382,13 +382,13 @@ func markRenewed(tx *store.Tx, f store.File, up transfer.Upload, now int64) erro
 }
 
 // markUploaded makes the messages due that wait for a complete upload at its relay.
-func (n *Node) markUploaded(tx *store.Tx, blob string, up transfer.Upload, now int64) error {
+func (o *outgoingFiles) markUploaded(tx *store.Tx, blob string, up transfer.Upload, now int64) error {
 	files, err := tx.Uploads().FilesAwaiting(blob)
 	if err != nil {
 		return err
 	}
 	for _, f := range slices.DeleteFunc(files, func(f store.File) bool { return f.Damaged != nil }) {
-		if p, err := n.peers.Load(tx, f.Peer, now); err != nil {
+		if p, err := o.n.peers.Load(tx, f.Peer, now); err != nil {
 			return err
 		} else if p.FirstRelay() != up.Relay {
 			continue

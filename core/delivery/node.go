@@ -102,9 +102,8 @@ type Node struct {
 	lastCache atomic.Pointer[txCache] // the last chunk's cache; nil while a chunk is using it
 
 	fileLimits   atomic.Pointer[FileLimits]
-	fileWork     chan struct{}
 	downloadWork chan struct{}
-	files        fileState
+	files        *outgoingFiles
 }
 
 // ownerRules holds the settings that [Node.Follow] replaces.
@@ -152,7 +151,8 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 	n.features.Bind(feature.Outbox{Queue: n.queueForFeature, Judge: n.judgeForFeature, Copy: n.copyForFeature, Contacts: n.contactsForFeature})
 	n.Follow(c.Policy, c.Accept)
 	n.LimitFiles(FileLimits{})
-	n.fileWork, n.downloadWork = make(chan struct{}, 1), make(chan struct{}, 1)
+	n.files = &outgoingFiles{n: n, work: make(chan struct{}, 1)}
+	n.downloadWork = make(chan struct{}, 1)
 	if n.capacity == 0 {
 		n.capacity = defaultCapacity
 	}

@@ -49,7 +49,7 @@ func (n *Node) EnqueueAll(ctx context.Context, messages []Message, now int64) []
 			lookups[q.To] = n.ensureDescribed(ctx, q.To, now)
 		}
 		if q.Err = lookups[q.To]; q.Err == nil && q.File != nil {
-			q.Err = n.ensureTakesFiles(ctx, q.To, now)
+			q.Err = n.files.ensureTakesFiles(ctx, q.To, now)
 		} else if q.Err != nil && n.isAwaited(ctx, featureEntry(q.Entry, q.Body), now) {
 			q.Err = nil // the descriptor arrives with the permit
 		}
