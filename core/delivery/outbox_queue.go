@@ -12,15 +12,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/proto/access"
 )
 
-// The retry schedule of 06#outbox-sender, in seconds.
-const (
-	firstDelay = 60
-	maxDelay   = store.LongestDelay
-	// clockDelay follows an attempt that is not counted because the clock was refused.
-	// If the clock was far behind, correcting it ends the delay.
-	clockDelay = 600
-)
-
 // Message is a message to send.
 type Message struct {
 	To        string // ACE ID

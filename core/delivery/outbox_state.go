@@ -29,6 +29,15 @@ const (
 	ReasonArrivedLate     = "arrived_late"       // delivered: it had expired, so its profile retracts it
 )
 
+// The retry schedule of 06#outbox-sender, in seconds.
+const (
+	firstDelay = 60
+	maxDelay   = store.LongestDelay
+	// clockDelay follows an attempt that is not counted because the clock was refused.
+	// If the clock was far behind, correcting it ends the delay.
+	clockDelay = 600
+)
+
 // retryDelay is the delay after attempt n, min(60 · 2^(n-1), 3600) seconds.
 func retryDelay(n int) int64 {
 	return backoff.Delay[int64](n, firstDelay, maxDelay)
