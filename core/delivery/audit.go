@@ -32,21 +32,37 @@ var refusals = map[Outcome]audit.Event{
 
 // noteResult logs the outcome of a packet.
 func noteResult(tx *store.Tx, r Result, now int64) error {
-	return tx.AddAudit(store.Audit{At: now, Event: refusals[r.Outcome], Code: string(r.Code), Peer: r.From, MessageID: r.MessageID})
+	return tx.AddAudit(store.Audit{
+		At:        now,
+		Event:     refusals[r.Outcome],
+		Code:      string(r.Code),
+		Peer:      r.From,
+		MessageID: r.MessageID,
+	})
 }
 
 // noteUnsent logs that the receipt for a message failed permanently. A transient
 // failure is not logged here, because the packet is fetched again.
 func noteUnsent(tx *store.Tx, to, messageID string, failure error, now int64) error {
-	return tx.AddAudit(store.Audit{At: now, Event: audit.ReceiptUnsent, Code: string(fault.CodeOf(failure)), Peer: to, MessageID: messageID})
+	return tx.AddAudit(store.Audit{
+		At:        now,
+		Event:     audit.ReceiptUnsent,
+		Code:      string(fault.CodeOf(failure)),
+		Peer:      to,
+		MessageID: messageID,
+	})
 }
 
 // unsent records the failure of a receipt if it is permanent or a rate limit, and
 // returns the failure.
 func (n *Node) unsent(ctx context.Context, to, messageID string, failure error, now int64) error {
-	if failure == nil || ctx.Err() != nil || isTransient(failure) && !IsRateLimit(failure) {
+	if failure == nil || ctx.Err() != nil {
 		return failure
 	}
+	if isTransient(failure) && !IsRateLimit(failure) {
+		return failure
+	}
+
 	err := n.store.Update(ctx, func(tx *store.Tx) error {
 		if IsRateLimit(failure) {
 			return tx.SetRateLimited(to, now) // the next fetch may be made by another process

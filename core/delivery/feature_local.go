@@ -23,20 +23,33 @@ func (n *Node) judgeLocal(tx *store.Tx, m feature.Message, now int64) error {
 		return err
 	}
 	entry := store.OutboxEntry{
-		MessageID: m.ID, Peer: n.id.ACEID(), Content: content, Type: m.Type, ThreadID: m.ThreadID, CreatedAt: now, State: store.Pending, NextAttemptAt: now,
+		MessageID:     m.ID,
+		Peer:          n.id.ACEID(),
+		Content:       content,
+		Type:          m.Type,
+		ThreadID:      m.ThreadID,
+		CreatedAt:     now,
+		State:         store.Pending,
+		NextAttemptAt: now,
 	}
+
 	entry, err = n.underPolicy(tx, entry, searchMessage(m.ThreadID, m.Body, noSecret), now)
-	if err != nil || !n.policy().Sender.IsAutomatic() { // the owner's own command is its approval
-		return err
-	}
-	held := entry.State == store.PendingApproval
-	if held {
-		err = n.features.Enqueue(tx, featureEntry(entry, m.Body), string(n.policy().Sender), now, func() error { return tx.AddOutbox(entry) })
-	}
 	if err != nil {
 		return err
 	}
-	if err := n.recordSender(tx, entry, now); err != nil || !held {
+	sender := n.policy().Sender
+	if !sender.IsAutomatic() {
+		return nil // the owner's own command is its approval
+	}
+	if entry.State != store.PendingApproval {
+		return n.recordSender(tx, entry, now)
+	}
+
+	add := func() error { return tx.AddOutbox(entry) }
+	if err := n.features.Enqueue(tx, featureEntry(entry, m.Body), string(sender), now, add); err != nil {
+		return err
+	}
+	if err := n.recordSender(tx, entry, now); err != nil {
 		return err
 	}
 	return feature.ErrHeld
@@ -50,7 +63,8 @@ func (n *Node) finishApproval(tx *store.Tx, e *store.OutboxEntry, m feature.Mess
 		if err := tx.SaveOutbox(*e); err != nil { // this change of state is the news of the approval
 			return err
 		}
-		e.State, e.SettledAt = store.Delivered, now
+		e.State = store.Delivered
+		e.SettledAt = now
 	}
 	return n.features.Decide(tx, m, feature.Approved, now)
 }

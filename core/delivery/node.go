@@ -1,17 +1,3 @@
-// Package delivery sends and receives packets for one identity. It implements the
-// outbox, the receive pipeline and the receipts of chapter 06, and applies the
-// admission and prekey rules that they involve.
-//
-// To send, call [Node.Enqueue] and then [Node.Attempt]. To receive, call [Node.Pull],
-// or pass the entries of a stream to [Node.ReceivePage]. [Node.SendRequest] requests
-// contact, and [Node.AcceptRequest] and [Node.RejectRequest] answer a request.
-//
-// A [Node] keeps its state in the store. In memory it has only caches of stored rows.
-// It reaches the network only through [Net], and
-// never inside a transaction.
-//
-// Plumbing: this package is exported for the rest of ace. Its names stay compatible,
-// but programs should start from the packages that docs/library.md lists.
 package delivery
 
 import (
@@ -123,19 +109,27 @@ func (n *Node) policy() policy.Policy { return n.owner.Load().policy }
 // storage_failed, lock_busy.
 func New(ctx context.Context, c Config, now int64) (*Node, error) {
 	n := &Node{
-		id: c.Identity, store: c.Store, net: c.Net, profiles: c.Profiles, home: c.Home, moreRelays: c.MoreRelays,
-		verify:    descriptor.Options{URLs: c.URLs, KELs: kel.NewCache(peers.CacheSize)},
-		seen:      SeenStore{Capacity: minSeenCapacity},
-		capacity:  c.Capacity,
-		waitLimit: cmp.Or(c.Patience, defaultWaitLimit),
-		unposted:  c.Unposted,
-		links:     c.Links,
-		router:    route.New(route.Config{Net: c.Net, Link: c.Links.send, Store: c.Store, Sequential: c.Sequential}),
-		clock:     c.Clock,
+		id:           c.Identity,
+		store:        c.Store,
+		net:          c.Net,
+		profiles:     c.Profiles,
+		home:         c.Home,
+		moreRelays:   c.MoreRelays,
+		features:     c.Features,
+		downloadWork: make(chan struct{}, 1),
+		verify:       descriptor.Options{URLs: c.URLs, KELs: kel.NewCache(peers.CacheSize)},
+		seen:         SeenStore{Capacity: minSeenCapacity},
+		capacity:     cmp.Or(c.Capacity, defaultCapacity),
+		waitLimit:    cmp.Or(c.Patience, defaultWaitLimit),
+		unposted:     c.Unposted,
+		links:        c.Links,
+		router:       route.New(route.Config{Net: c.Net, Link: c.Links.send, Store: c.Store, Sequential: c.Sequential}),
+		clock:        c.Clock,
 
 		sequential: c.Sequential,
 		reconnect:  c.Reconnect,
 	}
+
 	n.peers = peers.New(peers.Config{
 		Identity:    c.Identity,
 		Store:       c.Store,
@@ -145,17 +139,20 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		Net:         c.Net,
 		OnNewPermit: n.wakeForPermit,
 	})
-	if n.features = c.Features; n.features == nil {
-		n.features = feature.NewHost(feature.Config{})
-	}
-	n.features.Bind(feature.Outbox{Queue: n.queueForFeature, Judge: n.judgeForFeature, Copy: n.copyForFeature, Contacts: n.contactsForFeature})
+	n.files = &outgoingFiles{n: n, work: make(chan struct{}, 1)}
 	n.Follow(c.Policy, c.Accept)
 	n.LimitFiles(FileLimits{})
-	n.files = &outgoingFiles{n: n, work: make(chan struct{}, 1)}
-	n.downloadWork = make(chan struct{}, 1)
-	if n.capacity == 0 {
-		n.capacity = defaultCapacity
+
+	if n.features == nil {
+		n.features = feature.NewHost(feature.Config{})
 	}
+	n.features.Bind(feature.Outbox{
+		Queue:    n.queueForFeature,
+		Judge:    n.judgeForFeature,
+		Copy:     n.copyForFeature,
+		Contacts: n.contactsForFeature,
+	})
+
 	err := c.Store.Update(ctx, func(tx *store.Tx) error {
 		if err := tx.Bind(c.Identity.ACEID()); err != nil {
 			return err
@@ -175,6 +172,7 @@ func (n *Node) ownAgent(tx *store.Tx, now int64) (*descriptor.PublishedAgent, er
 	if err != nil || !ok {
 		return nil, err
 	}
+
 	agent, err := descriptor.DecodeStored(own.Raw)
 	if err != nil {
 		return nil, err
@@ -192,10 +190,14 @@ func (n *Node) needOwnAgent(ctx context.Context, now int64) (agent *descriptor.P
 		agent, err = n.ownAgent(tx, now)
 		return err
 	})
-	if err == nil && agent == nil {
-		err = fault.New(fault.IdentityUnavailable, "this identity has no valid entry at a relay: publish first")
+	if err != nil {
+		return nil, err
 	}
-	return agent, err
+
+	if agent == nil {
+		return nil, fault.New(fault.IdentityUnavailable, "this identity has no valid entry at a relay: publish first")
+	}
+	return agent, nil
 }
 
 // contactSetting returns the contact setting of the local card record. Without
@@ -205,6 +207,7 @@ func (n *Node) contactSetting(tx *store.Tx) (string, error) {
 	if err != nil || !ok {
 		return descriptor.ContactClosed, err
 	}
+
 	card, err := descriptor.DecodeStoredCard(own.Raw)
 	if err != nil {
 		return "", err
@@ -219,6 +222,7 @@ func (n *Node) shares(profileID string, listed []descriptor.Profile) bool {
 	if !ok || profileID == profile.CoreID {
 		return false
 	}
+
 	for _, p := range listed {
 		if p.ID == profileID {
 			return p.Digest == own.Digest
@@ -236,6 +240,7 @@ func onAllCores[T any](n *Node, items []T, do func(T)) {
 			do(items[i-1])
 		}
 	}
+
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	if !n.sequential {
@@ -251,6 +256,7 @@ func (n *Node) isOwnRelay(relay string) bool {
 	return relay != "" && (relay == n.home || slices.Contains(n.moreRelays, relay))
 }
 
+// checkOther fails with invalid_argument unless id is the ACE ID of another identity.
 func (n *Node) checkOther(id string) error {
 	if !wire.IsACEID(id) || id == n.id.ACEID() {
 		return fault.New(fault.InvalidArgument, "%.80q is not the ACE ID of another agent", id)

@@ -116,8 +116,13 @@ func (n *Node) SealedPermitsDue(tx *store.Tx, room int, now int64) (due []*descr
 		return nil, err
 	}
 	due = n.peers.SealedPermitRecipients(tx, lapsed, room, now)
+
 	unreached, err := n.features.Unreached(tx, now)
-	return append(due, n.peers.SealedPermitRecipients(tx, unreached, room-len(due), now)...), err
+	if err != nil {
+		return due, err
+	}
+	more := n.peers.SealedPermitRecipients(tx, unreached, room-len(due), now)
+	return append(due, more...), nil
 }
 
 // SealPermits issues a permit to each contact of [Node.SealedPermitsDue] and encrypts it.

@@ -22,14 +22,11 @@ func (d *Directory) AdoptCard(ctx context.Context, id string, served wire.Value,
 		if bundle.ACEID != id {
 			return fault.New(fault.InvalidAuthorization, "card record names %s, not %s", bundle.ACEID, id)
 		}
-		pinned, err := tx.PinnedHandle(id, bundle.Home)
-		if err != nil {
+
+		if err := checkPinnedHandle(tx, bundle); err != nil {
 			return err
 		}
-		if err := bundle.CheckPinnedHandle(pinned); err != nil {
-			return err
-		}
-		return keepCard(tx, bundle)
+		return saveCard(tx, bundle)
 	})
 	return bundle, d.NoteConflict(ctx, id, err, now)
 }
@@ -44,6 +41,7 @@ func (d *Directory) AdoptResolved(ctx context.Context, a descriptor.HandleAddres
 		if bundle, err = d.verifyCard(tx, served, now); err != nil {
 			return err
 		}
+
 		pinnedID, err := tx.HandlePin(a.Home, a.Name)
 		if err != nil {
 			return err
@@ -55,10 +53,11 @@ func (d *Directory) AdoptResolved(ctx context.Context, a descriptor.HandleAddres
 		if err := a.CheckResolved(bundle, pinnedID, pinnedHandle); err != nil {
 			return err
 		}
+
 		if err := tx.SetHandlePin(a.Home, a.Name, bundle.ACEID); err != nil {
 			return err
 		}
-		return keepCard(tx, bundle)
+		return saveCard(tx, bundle)
 	})
 	return bundle, d.NoteConflict(ctx, statedID(served), err, now)
 }
@@ -73,23 +72,26 @@ func (d *Directory) AdoptListed(ctx context.Context, served wire.Value, now int6
 		if bundle, err = d.verifyCard(tx, served, now); err != nil {
 			return err
 		}
-		handle, err := tx.PinnedHandle(bundle.ACEID, bundle.Home)
+		if err := checkPinnedHandle(tx, bundle); err != nil {
+			return err
+		}
+
+		kept, _, err := tx.Card(bundle.ACEID)
 		if err != nil {
 			return err
 		}
-		if err := bundle.CheckPinnedHandle(handle); err != nil {
-			return err
+		isOwn := bundle.ACEID == d.id.ACEID()
+		if isOwn || kept.IssuedAt >= bundle.IssuedAt {
+			return nil
 		}
-		kept, _, err := tx.Card(bundle.ACEID)
-		if err != nil || bundle.ACEID == d.id.ACEID() || kept.IssuedAt >= bundle.IssuedAt {
-			return err
-		}
+
 		pin, err := d.LoadPin(tx, bundle.ACEID, now)
 		if err != nil {
 			return err
 		}
-		if pin != nil || kept.Raw != nil {
-			return keepCard(tx, bundle)
+		isKnown := pin != nil || kept.Raw != nil
+		if isKnown {
+			return saveCard(tx, bundle)
 		}
 		return tx.SetCard(bundle.ACEID, store.Card{IssuedAt: bundle.IssuedAt, ClaimsDigest: bundle.ClaimsDigest()})
 	})
@@ -106,16 +108,27 @@ func (d *Directory) verifyCard(tx *store.Tx, served wire.Value, now int64) (*des
 			return nil, err
 		}
 	}
+
 	bundle, err := descriptor.VerifyCardValue(served, now, o)
 	if err != nil {
 		return nil, err
 	}
+
 	kept, _, err := tx.Card(bundle.ACEID)
 	if err != nil {
 		return nil, err
 	}
 	horizon := descriptor.CardHorizon{IssuedAt: kept.IssuedAt, ClaimsDigest: kept.ClaimsDigest}
 	return bundle, horizon.Accept(bundle)
+}
+
+// checkPinnedHandle checks a card against the handle that is pinned for its identity at its home.
+func checkPinnedHandle(tx *store.Tx, bundle *descriptor.CardBundle) error {
+	handle, err := tx.PinnedHandle(bundle.ACEID, bundle.Home)
+	if err != nil {
+		return err
+	}
+	return bundle.CheckPinnedHandle(handle)
 }
 
 // statedID returns the unverified ACE ID in a card bundle, for looking up its pin.
@@ -126,6 +139,6 @@ func statedID(served wire.Value) string {
 	return text
 }
 
-func keepCard(tx *store.Tx, b *descriptor.CardBundle) error {
+func saveCard(tx *store.Tx, b *descriptor.CardBundle) error {
 	return tx.SetCard(b.ACEID, store.Card{IssuedAt: b.IssuedAt, ClaimsDigest: b.ClaimsDigest(), Raw: b.Raw()})
 }

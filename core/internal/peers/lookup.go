@@ -41,54 +41,63 @@ func (d *Directory) lookup(ctx context.Context, id string, seq, now int64) (Foun
 	if err != nil {
 		return Found{}, err
 	}
+
 	failure := error(fault.New(fault.UnknownPeer, "no relay knows %s", id))
 	if p.Agent != nil && p.Agent.ExpiresAt <= now {
 		failure = OfflineError(id)
 	}
+
 	var mu sync.Mutex
-	found := map[string]Found{} // by relay
-	several := p.Agent != nil && len(p.Agent.Relays) > 1
-	for _, relays := range groups {
-		by, failures := d.router.Try(ctx, relays, now, func(ctx context.Context, relay string) error {
-			f, err := d.LookupAt(ctx, relay, p, now)
-			if err != nil {
-				return err
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			found[relay] = f
-			if several && f.Pin.Seq() < seq {
-				return errOlderLog
-			}
-			return nil
-		})
-		if by == "" && ctx.Err() != nil {
-			return Found{}, ctx.Err()
+	found := map[string]Found{} // by relay; guarded by mu while relays are asked
+	ask := func(ctx context.Context, relay string) error {
+		result, err := d.LookupAt(ctx, relay, p, now)
+		if err != nil {
+			return err
 		}
-		older := ""
+
+		mu.Lock()
+		defer mu.Unlock()
+		found[relay] = result
+		if p.hasSeveralRelays() && result.Pin.Seq() < seq {
+			return errOlderLog
+		}
+		return nil
+	}
+
+	for _, relays := range groups {
+		servedBy, failures := d.router.Try(ctx, relays, now, ask)
+		if servedBy != "" {
+			return found[servedBy], nil
+		}
+		if err := ctx.Err(); err != nil {
+			return Found{}, err
+		}
+
+		outdatedRelay := ""
 		for _, f := range failures {
 			if errors.Is(f.Err, errOlderLog) {
-				older = f.Relay
-			} else if weight(f.Err) > weight(failure) {
+				outdatedRelay = f.Relay
+			} else if failureRank(f.Err) > failureRank(failure) {
 				failure = f.Err
 			}
 		}
-		if by == "" && (errors.Is(failure, context.Canceled) || !fault.CodeOf(failure).Retryable()) {
-			by = older
-		}
-		if by != "" {
-			return found[by], nil
+
+		// A relay that failed transiently may have the newer log.
+		transient := fault.CodeOf(failure).Retryable() && !errors.Is(failure, context.Canceled)
+		if outdatedRelay != "" && !transient {
+			return found[outdatedRelay], nil
 		}
 	}
+
 	if errors.Is(failure, fault.UnknownPeer) {
 		d.unknown.Add(id, now)
 	}
 	return Found{}, failure
 }
 
-// weight ranks lookup failures; the highest is reported. A transient failure ranks
+// failureRank ranks lookup failures; the highest is reported. A transient failure ranks
 // highest, because that relay may know the peer.
-func weight(err error) int {
+func failureRank(err error) int {
 	switch {
 	case fault.CodeOf(err).Retryable():
 		return 2
@@ -98,55 +107,76 @@ func weight(err error) int {
 	return 0
 }
 
-// lookupRelays returns the relays to ask for a peer: those of its cached descriptor,
-// the home in its card record, and this identity's own. It groups those that may be
-// asked concurrently: the relays of an identity that has several. A stale descriptor is
-// good enough, because a lookup is anonymous (04#caching). If the descriptor's key is
-// superseded, the card's home is skipped: a thief of that key could have signed the
-// card record too.
+// lookupRelays returns the relays to ask for a peer: first the peer's, and then this identity's
+// own. It groups those that may be asked concurrently: the relays of an identity that has several.
 func (d *Directory) lookupRelays(ctx context.Context, id string, now int64) (p Peer, groups [][]string, err error) {
-	var relays []string
+	var known []string
 	err = d.store.View(ctx, func(tx *store.Tx) error {
-		if p, err = d.Load(tx, id, now); err != nil {
+		p, err = d.Load(tx, id, now)
+		if err != nil {
 			return err
 		}
-		if p.Agent != nil {
-			relays = append(relays, p.Agent.Relays...)
-			if p.Pin == nil || p.Agent.KELEnd() != p.Pin.LastHash() {
-				return nil
-			}
-		}
-		card, ok, err := tx.Card(id)
-		if err != nil || !ok || card.Raw == nil {
-			return err
-		}
-		bundle, err := descriptor.DecodeStoredCard(card.Raw)
-		switch {
-		case err != nil:
-		case p.Agent != nil && HasMoved(p.Agent, bundle):
-			relays = slices.Insert(relays, 0, bundle.Home)
-		default:
-			relays = append(relays, bundle.Home)
-		}
+		known, err = knownRelays(tx, p)
 		return err
 	})
-	asked := map[string]bool{"": true}
-	add := func(list []string, together bool) {
-		first := len(groups)
-		for _, relay := range list {
-			if asked[relay] {
-				continue
-			}
-			asked[relay] = true
-			if !together || len(groups) == first {
-				groups = append(groups, nil)
-			}
-			groups[len(groups)-1] = append(groups[len(groups)-1], relay)
+	if err != nil {
+		return p, nil, err
+	}
+
+	theirs := distinctRelays(known, nil)
+	if p.hasSeveralRelays() {
+		groups = append(groups, theirs)
+	} else {
+		for _, relay := range theirs {
+			groups = append(groups, []string{relay})
 		}
 	}
-	add(relays, p.Agent != nil && len(p.Agent.Relays) > 1)
-	add(d.ownRelays, true)
-	return p, groups, err
+
+	if own := distinctRelays(d.ownRelays, theirs); len(own) > 0 {
+		groups = append(groups, own)
+	}
+	return p, groups, nil
+}
+
+// knownRelays returns the relays of a peer's cached descriptor and the home in its card record.
+// A stale descriptor is good enough, because a lookup is anonymous (04#caching).
+func knownRelays(tx *store.Tx, p Peer) ([]string, error) {
+	var relays []string
+	if p.Agent != nil {
+		relays = slices.Clone(p.Agent.Relays)
+		keySuperseded := p.Pin == nil || p.Agent.KELEnd() != p.Pin.LastHash()
+		if keySuperseded {
+			return relays, nil // a thief of that key could have signed the card record too
+		}
+	}
+
+	card, ok, err := tx.Card(p.ID)
+	if err != nil {
+		return nil, err
+	}
+	if !ok || card.Raw == nil {
+		return relays, nil
+	}
+	bundle, err := descriptor.DecodeStoredCard(card.Raw)
+	if err != nil {
+		return nil, err
+	}
+
+	if p.Agent != nil && HasMoved(p.Agent, bundle) {
+		return slices.Insert(relays, 0, bundle.Home), nil
+	}
+	return append(relays, bundle.Home), nil
+}
+
+// distinctRelays returns relays in order, without empty, repeated or excluded ones.
+func distinctRelays(relays, excluded []string) []string {
+	var distinct []string
+	for _, relay := range relays {
+		if relay != "" && !slices.Contains(distinct, relay) && !slices.Contains(excluded, relay) {
+			distinct = append(distinct, relay)
+		}
+	}
+	return distinct
 }
 
 // HasMoved reports whether a card record shows that a descriptor is outdated: the
@@ -156,11 +186,13 @@ func HasMoved(agent *descriptor.PublishedAgent, card *descriptor.CardBundle) boo
 	return card.IssuedAt > agent.IssuedAt && !slices.Contains(agent.Relays, card.Home)
 }
 
+// LookupAt is [Directory.Lookup] at one relay.
 func (d *Directory) LookupAt(ctx context.Context, relay string, p Peer, now int64) (Found, error) {
 	published, err := d.net.Lookup(ctx, relay, p.ID)
 	if err != nil {
 		return Found{}, err
 	}
+
 	found, err := d.AdoptFound(ctx, p, published, now)
 	if err != nil && p.State() == admission.Admitted {
 		err = d.explainAbsence(p.ID, published, err, now)
@@ -178,18 +210,21 @@ func (d *Directory) AdoptFound(ctx context.Context, p Peer, published wire.Value
 	if err != nil {
 		return Found{}, d.NoteConflict(ctx, p.ID, err, now)
 	}
+
 	found := Found{Agent: a.Agent, Pin: a.Pin, Outcome: a.Outcome}
 	if a.Refused != nil {
 		// 04#caching: an older descriptor does not replace a usable cached one.
 		found.Agent = p.Agent
 	}
-	if !(Peer{Agent: found.Agent, Pin: a.Pin}).Usable(now) {
-		if a.Refused != nil {
-			return Found{}, a.Refused
-		}
-		return Found{}, fault.New(fault.StalePeerBinding, "the published keys of %s are older than the known ones", p.ID)
+
+	updated := Peer{Agent: found.Agent, Pin: a.Pin}
+	if updated.Usable(now) {
+		return found, nil
 	}
-	return found, nil
+	if a.Refused != nil {
+		return Found{}, a.Refused
+	}
+	return Found{}, fault.New(fault.StalePeerBinding, "the published keys of %s are older than the known ones", p.ID)
 }
 
 // EnsureAgent returns the peer with a usable descriptor, refreshing one that is
@@ -202,17 +237,21 @@ func (d *Directory) EnsureAgent(ctx context.Context, p Peer, now int64) (Peer, e
 	return d.Refresh(ctx, p, now)
 }
 
+// Refresh looks a peer up and returns it with the new descriptor and pin. After a failure, it
+// returns p unchanged.
 func (d *Directory) Refresh(ctx context.Context, p Peer, now int64) (Peer, error) {
 	return d.RefreshTo(ctx, p, 0, now)
 }
 
-// RefreshTo is refreshed with the seq of [Directory.lookup].
+// RefreshTo is like [Directory.Refresh], but prefers a relay whose log reaches seq.
 func (d *Directory) RefreshTo(ctx context.Context, p Peer, seq, now int64) (Peer, error) {
 	found, err := d.lookup(ctx, p.ID, seq, now)
 	if err != nil {
 		return p, err
 	}
-	p.Agent, p.Pin = found.Agent, found.Pin
+
+	p.Agent = found.Agent
+	p.Pin = found.Pin
 	return p, nil
 }
 
@@ -223,6 +262,7 @@ func (d *Directory) explainAbsence(id string, published wire.Value, failure erro
 	if code := fault.CodeOf(failure); code == "" || code.Retryable() || code == fault.KELConflict {
 		return failure
 	}
+
 	log, _ := published.Get("kel")
 	state, err := d.verify.KELs.Verify(log, now)
 	if err != nil || state.ACEID() != id {
@@ -231,6 +271,7 @@ func (d *Directory) explainAbsence(id string, published wire.Value, failure erro
 	if state.Delegated() != nil && !state.Usable(now) {
 		return fault.New(fault.UnknownPeer, "the signing key of %s has expired; the peer is reachable again when it has a new one", id)
 	}
+
 	document, _ := published.Get("descriptor")
 	member, _ := document.Get("expiresAt")
 	if at, ok := member.AsInt(); ok && at <= now {
@@ -239,6 +280,7 @@ func (d *Directory) explainAbsence(id string, published wire.Value, failure erro
 	return failure
 }
 
+// OfflineError returns the unknown_peer error for a peer whose descriptor has expired.
 func OfflineError(id string) error {
 	return fault.New(fault.UnknownPeer, "%s has probably been offline for more than a week", id)
 }

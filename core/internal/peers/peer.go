@@ -17,6 +17,7 @@ type Peer struct {
 	Agent   *descriptor.PublishedAgent
 }
 
+// State returns the peer's admission state.
 func (p Peer) State() admission.State { return admission.State(p.Contact.State) }
 
 // Usable reports whether packets may be encrypted to the cached descriptor at now. The
@@ -25,22 +26,30 @@ func (p Peer) Usable(now int64) bool {
 	return p.Agent != nil && p.Agent.Usable(now, p.Pin) && p.Pin.Usable(now)
 }
 
+func (p Peer) hasSeveralRelays() bool { return p.Agent != nil && len(p.Agent.Relays) > 1 }
+
+// Load reads a peer from the store. An unknown peer is a stranger without a pin or descriptor.
 func (d *Directory) Load(tx *store.Tx, id string, now int64) (p Peer, err error) {
 	p.ID = id
-	if p.Contact, _, err = tx.Contact(id, now); err != nil {
+	p.Contact, _, err = tx.Contact(id, now)
+	if err != nil {
 		return p, err
 	}
-	if p.Pin, err = d.LoadPin(tx, id, now); err != nil {
+
+	p.Pin, err = d.LoadPin(tx, id, now)
+	if err != nil {
 		return p, err
 	}
+
 	raw, err := tx.Descriptor(id)
 	if err != nil || raw == nil {
 		return p, err
 	}
-	p.Agent, err = d.agents.read(id, raw, descriptor.DecodeStored)
+	p.Agent, err = d.DecodeAgent(id, raw)
 	return p, err
 }
 
+// View is [Directory.Load] in a transaction of its own.
 func (d *Directory) View(ctx context.Context, id string, now int64) (p Peer, err error) {
 	err = d.store.View(ctx, func(tx *store.Tx) error {
 		p, err = d.Load(tx, id, now)

@@ -28,21 +28,28 @@ func (d *Directory) HeldPermit(tx *store.Tx, p Peer, now int64) (*admission.Perm
 
 // HoldPermit stores a permit that was verified under pin, unless a newer valid one is held.
 func (d *Directory) HoldPermit(tx *store.Tx, id string, pin *kel.State, permit *admission.Permit, now int64) error {
-	held, err := d.HeldPermit(tx, Peer{ID: id, Pin: pin}, now)
-	if err != nil || held != nil && held.IssuedAt > permit.IssuedAt {
-		return err
-	}
-	before, err := d.LoadPermit(tx, id, store.PermitHeld)
-	if err == nil {
-		err = noteHeld(tx, id, before, permit, now)
-	}
-	if err == nil && held == nil {
-		err = d.onNewPermit(tx, NewPermit{Peer: id, First: before == nil}, now)
-	}
+	valid, err := d.HeldPermit(tx, Peer{ID: id, Pin: pin}, now)
 	if err != nil {
 		return err
 	}
-	return tx.SetPermit(id, store.PermitHeld, keptPermit(permit))
+	if valid != nil && valid.IssuedAt > permit.IssuedAt {
+		return nil
+	}
+
+	stored, err := d.LoadPermit(tx, id, store.PermitHeld)
+	if err != nil {
+		return err
+	}
+	if err := noteHeld(tx, id, stored, permit, now); err != nil {
+		return err
+	}
+
+	if valid == nil {
+		if err := d.onNewPermit(tx, NewPermit{Peer: id, First: stored == nil}, now); err != nil {
+			return err
+		}
+	}
+	return tx.SetPermit(id, store.PermitHeld, permitRow(permit))
 }
 
 // noteHeld logs a permit received from a peer. before is the permit that it replaces,
@@ -63,20 +70,23 @@ func (d *Directory) IssuedPermit(tx *store.Tx, id string, now int64) (permit *ad
 	if err != nil || permit == nil {
 		return nil, true, err
 	}
+
 	valid := d.checked.Verify(permit.Raw(), d.id.State(), d.id.ACEID(), id, now) == nil
 	return permit, PermitDue(permit.ExpiresAt-now, valid), nil
 }
 
+// PermitDue reports whether an issued permit with the given remaining seconds needs renewal.
 func PermitDue(remaining int64, valid bool) bool {
 	return !valid || remaining < wire.PermitRenewalSeconds
 }
 
-// IssuePermit signs a permit for a peer. The caller calls recordIssued after sending the
-// packet that carries it.
+// IssuePermit signs a permit for a peer. The caller calls [Directory.RecordIssued] after
+// sending the packet that carries it.
 func (d *Directory) IssuePermit(id string, now int64) (*admission.Permit, error) {
 	return admission.IssuePermit(d.id, id, now, wire.MaxPermitLifetime)
 }
 
+// CommitIssued is [Directory.RecordIssued] in a transaction of its own. It ignores a nil permit.
 func (d *Directory) CommitIssued(ctx context.Context, id string, permit *admission.Permit, now int64) error {
 	if permit == nil {
 		return nil
@@ -98,6 +108,7 @@ func noteIssued(tx *store.Tx, id string, permit *admission.Permit, now int64) er
 	if err != nil {
 		return err
 	}
+
 	event := audit.PermitIssued
 	if earlier.Delegation != "" { // empty if there is no earlier permit or the contact was forgotten
 		event = audit.PermitRenewed
@@ -108,7 +119,7 @@ func noteIssued(tx *store.Tx, id string, permit *admission.Permit, now int64) er
 // SaveIssued records a permit signed under the current delegation as the newest
 // one issued to a peer.
 func (d *Directory) SaveIssued(tx *store.Tx, id string, permit *admission.Permit) error {
-	kept := keptPermit(permit)
+	kept := permitRow(permit)
 	kept.Delegation = d.Delegation()
 	return tx.SetPermit(id, store.PermitIssued, kept)
 }
@@ -125,15 +136,17 @@ func (d *Directory) Delegation() string {
 	return state.Events()[delegated.Seq].Hash
 }
 
-func keptPermit(p *admission.Permit) store.Permit {
+func permitRow(p *admission.Permit) store.Permit {
 	return store.Permit{Raw: p.Raw(), IssuedAt: p.IssuedAt, ExpiresAt: p.ExpiresAt}
 }
 
+// LoadPermit returns a stored permit without verifying it, or nil.
 func (d *Directory) LoadPermit(tx *store.Tx, id string, direction store.PermitDirection) (*admission.Permit, error) {
 	kept, ok, err := tx.Permit(id, direction)
 	if err != nil || !ok {
 		return nil, err
 	}
+
 	permit, err := d.permits.read(string(direction)+" "+id, kept.Raw, DecodePermit)
 	if err != nil {
 		return nil, fault.Wrapf(fault.StorageFailed, err, "%s permit of %s", direction, id)
@@ -141,6 +154,7 @@ func (d *Directory) LoadPermit(tx *store.Tx, id string, direction store.PermitDi
 	return permit, nil
 }
 
+// DecodePermit decodes the JSON text of a permit without verifying it.
 func DecodePermit(raw []byte) (*admission.Permit, error) {
 	v, err := parseJSON(raw)
 	if err != nil {

@@ -21,6 +21,7 @@ func (d *Directory) LoadPin(tx *store.Tx, id string, now int64) (*kel.State, err
 	if err != nil || !ok {
 		return nil, err
 	}
+
 	log, err := d.logs.read(id, pin.KEL, parseJSON)
 	if err != nil {
 		return nil, fault.Wrapf(fault.StorageFailed, err, "pin of %s", id)
@@ -29,6 +30,7 @@ func (d *Directory) LoadPin(tx *store.Tx, id string, now int64) (*kel.State, err
 	if err != nil {
 		return nil, fault.Wrapf(fault.StorageFailed, err, "pin of %s", id)
 	}
+
 	if state.ACEID() != id {
 		return nil, fault.New(fault.StorageFailed, "pin of %s is the log of %s", id, state.ACEID())
 	}
@@ -64,30 +66,37 @@ func (d *Directory) Adopt(tx *store.Tx, id string, published wire.Value, now int
 	if err != nil {
 		return Adopted{}, err
 	}
-	a := Adopted{Agent: agent, Pin: state, Outcome: outcome}
-	if err := d.noteAdopted(tx, id, pin, a, now); err != nil {
-		return a, err
+
+	adopted := Adopted{Agent: agent, Pin: state, Outcome: outcome}
+	if err := d.noteAdopted(tx, id, pin, adopted, now); err != nil {
+		return adopted, err
 	}
 	if err := tx.SetPin(id, store.Pin{KEL: state.Raw(), FetchedAt: now}); err != nil {
-		return a, err
+		return adopted, err
 	}
-	raw, err := tx.Descriptor(id)
+
+	cached, err := storedAgent(tx, id)
 	if err != nil {
-		return a, err
+		return adopted, err
 	}
-	var cached *descriptor.PublishedAgent
-	if raw != nil {
-		if cached, err = descriptor.DecodeStored(raw); err != nil {
-			return a, err
-		}
+	adopted.Refused = descriptor.Replaces(cached, agent, state)
+	if adopted.Refused != nil {
+		return adopted, nil
 	}
-	if a.Refused = descriptor.Replaces(cached, agent, state); a.Refused != nil {
-		return a, nil
-	}
+
 	if err := tx.SetDescriptor(id, agent.Raw()); err != nil {
-		return a, err
+		return adopted, err
 	}
-	return a, d.takeSealedPermit(tx, agent, state, now)
+	return adopted, d.takeSealedPermit(tx, agent, state, now)
+}
+
+// storedAgent returns a peer's stored descriptor, or nil.
+func storedAgent(tx *store.Tx, id string) (*descriptor.PublishedAgent, error) {
+	raw, err := tx.Descriptor(id)
+	if err != nil || raw == nil {
+		return nil, err
+	}
+	return descriptor.DecodeStored(raw)
 }
 
 // VerifySource verifies a PublishedAgent naming the given peer under a pin.
@@ -98,6 +107,7 @@ func (d *Directory) VerifySource(id string, published wire.Value, pin *kel.State
 	if err != nil {
 		return nil, err
 	}
+
 	if agent.ACEID != id {
 		return nil, fault.New(fault.InvalidAuthorization, "descriptor names %s, not %s", agent.ACEID, id)
 	}
@@ -121,9 +131,14 @@ func (d *Directory) noteAdopted(tx *store.Tx, id string, before *kel.State, a Ad
 	if err := tx.AddAudit(store.Audit{At: now, Event: event, Peer: id, KELSeq: a.Pin.Seq()}); err != nil {
 		return err
 	}
+
 	held, err := d.HeldPermit(tx, Peer{ID: id, Pin: before}, now)
-	if err != nil || held == nil || held.Verify(a.Pin, id, d.id.ACEID(), now) == nil {
+	if err != nil || held == nil {
 		return err
+	}
+	stillValid := held.Verify(a.Pin, id, d.id.ACEID(), now) == nil
+	if stillValid {
+		return nil
 	}
 	return tx.AddAudit(store.Audit{At: now, Event: audit.PermitVoided, Peer: id, ExpiresAt: held.ExpiresAt})
 }
@@ -134,6 +149,7 @@ func (d *Directory) NoteConflict(ctx context.Context, id string, failure error, 
 	if !errors.Is(failure, fault.KELConflict) {
 		return failure
 	}
+
 	err := d.store.Update(ctx, func(tx *store.Tx) error {
 		return tx.AddAudit(store.Audit{At: now, Event: audit.PinConflict, Code: string(fault.KELConflict), Peer: id})
 	})

@@ -10,16 +10,20 @@ import (
 // LoadIssuer returns the keys offered to a peer, without their seeds
 // (04#peer-prekeys).
 func LoadIssuer(tx *store.Tx, peer string) (prekey.Issuer, error) {
-	kept, err := tx.PublicPrekeys(peer)
-	i := prekey.Issuer{Peer: peer}
-	for _, k := range kept {
-		if o := offerOf(k); k.Slot == store.SlotInUse {
-			i.InUse = o
+	issuer := prekey.Issuer{Peer: peer}
+	keys, err := tx.PublicPrekeys(peer)
+	if err != nil {
+		return issuer, err
+	}
+
+	for _, key := range keys {
+		if key.Slot == store.SlotInUse {
+			issuer.InUse = offerOf(key)
 		} else {
-			i.Offered = o
+			issuer.Offered = offerOf(key)
 		}
 	}
-	return i, err
+	return issuer, nil
 }
 
 func offerOf(k store.Prekey) *prekey.Offer {
@@ -33,26 +37,49 @@ func SaveIssuer(tx *store.Tx, before, after prekey.Issuer, deleted []prekey.Key)
 			return err
 		}
 	}
-	if err := saveOffer(tx, before, after.InUse, store.SlotInUse); err != nil {
-		return err
+
+	if after.InUse != before.InUse {
+		if err := saveOffer(tx, before, after.InUse, store.SlotInUse); err != nil {
+			return err
+		}
 	}
-	return saveOffer(tx, before, after.Offered, store.SlotOffered)
+	if after.Offered != before.Offered {
+		return saveOffer(tx, before, after.Offered, store.SlotOffered)
+	}
+	return nil
 }
 
+// saveOffer puts an offer, if there is one, into a slot. A key that is already stored is moved.
 func saveOffer(tx *store.Tx, before prekey.Issuer, o *prekey.Offer, slot string) error {
-	switch {
-	case o == nil || o == before.Offered && slot == store.SlotOffered || o == before.InUse && slot == store.SlotInUse:
+	if o == nil {
 		return nil
-	case before.Offered != nil && before.Offered.ID == o.ID || before.InUse != nil && before.InUse.ID == o.ID:
+	}
+
+	wasOffered := before.Offered != nil && before.Offered.ID == o.ID
+	wasInUse := before.InUse != nil && before.InUse.ID == o.ID
+	if wasOffered || wasInUse {
 		return tx.MovePrekey(o.ID, slot, o.Carried)
 	}
-	return tx.PutPrekey(store.Prekey{ID: o.ID, Peer: before.Peer, Slot: slot, PublicKey: o.PublicKey, Seed: o.Seed, At: o.Carried})
+
+	return tx.PutPrekey(store.Prekey{
+		ID:        o.ID,
+		Peer:      before.Peer,
+		Slot:      slot,
+		PublicKey: o.PublicKey,
+		Seed:      o.Seed,
+		At:        o.Carried,
+	})
 }
 
 // LoadPublished returns the identity's current and superseded published prekeys
 // (04#prekey). The caller must destroy the seeds.
 func LoadPublished(tx *store.Tx) (prekey.Published, error) {
 	kept, err := tx.Prekeys("")
+	if err != nil {
+		destroySeeds(kept)
+		return prekey.Published{}, err
+	}
+
 	var p prekey.Published
 	for _, k := range kept {
 		key := prekey.Key{ID: k.ID, PublicKey: k.PublicKey, Seed: k.Seed}
@@ -62,22 +89,24 @@ func LoadPublished(tx *store.Tx) (prekey.Published, error) {
 			p.Superseded = append(p.Superseded, prekey.Superseded{Key: key, At: k.At})
 		}
 	}
-	return p, err
+	return p, nil
 }
 
 // RotatePublished generates a new published prekey and supersedes the current one
 // (04#prekey). The caller publishes a descriptor with the new key.
 //
 // A restored backup has no current prekey, and admitted peers may still use the lost
-// one. They are all marked as needing the new descriptor; see [Directory.RefreshesDue].
+// one. They are all marked as needing the new descriptor; see delivery.Node.RefreshesDue.
 func RotatePublished(tx *store.Tx, now int64) (publicKey []byte, err error) {
 	before, err := LoadPublished(tx)
 	if err != nil {
 		return nil, err
 	}
 	defer DestroyPublished(before)
+
 	next := prekey.Generate()
 	defer next.Seed.Destroy()
+
 	_, deleted := before.Rotate(next, now)
 	if err := supersede(tx, before.Current, now); err != nil {
 		return nil, err
@@ -87,7 +116,15 @@ func RotatePublished(tx *store.Tx, now int64) (publicKey []byte, err error) {
 			return nil, err
 		}
 	}
-	return next.PublicKey, tx.PutPrekey(store.Prekey{ID: next.ID, Slot: store.SlotCurrent, PublicKey: next.PublicKey, Seed: next.Seed, At: now})
+
+	err = tx.PutPrekey(store.Prekey{
+		ID:        next.ID,
+		Slot:      store.SlotCurrent,
+		PublicKey: next.PublicKey,
+		Seed:      next.Seed,
+		At:        now,
+	})
+	return next.PublicKey, err
 }
 
 func supersede(tx *store.Tx, current prekey.Key, now int64) error {
@@ -109,16 +146,25 @@ func DestroyPublished(p prekey.Published) {
 	}
 }
 
+func destroySeeds(keys []store.Prekey) {
+	for _, key := range keys {
+		key.Seed.Destroy()
+	}
+}
+
 // MayOpen reports whether a stored prekey may decrypt a packet from the given sender. A
 // published prekey serves any sender, and a peer prekey only the peer it was offered to
 // (03#encryption).
 func MayOpen(k store.Prekey, from string, now int64) bool {
+	key := prekey.Key{ID: k.ID}
+
 	var ok bool
-	switch {
-	case k.Slot == store.SlotCurrent:
-		_, ok = prekey.Published{Current: prekey.Key{ID: k.ID}}.Find(k.ID, now)
-	case k.Slot == store.SlotSuperseded:
-		_, ok = prekey.Published{Superseded: []prekey.Superseded{{Key: prekey.Key{ID: k.ID}, At: k.At}}}.Find(k.ID, now)
+	switch k.Slot {
+	case store.SlotCurrent:
+		_, ok = prekey.Published{Current: key}.Find(k.ID, now)
+	case store.SlotSuperseded:
+		superseded := []prekey.Superseded{{Key: key, At: k.At}}
+		_, ok = prekey.Published{Superseded: superseded}.Find(k.ID, now)
 	default:
 		_, ok = prekey.Issuer{Peer: k.Peer, Offered: offerOf(k)}.Find(k.ID, from, now)
 	}
