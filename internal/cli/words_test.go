@@ -47,7 +47,7 @@ func TestNothingSaysSent(t *testing.T) {
 			look(name, string(text))
 		}
 	}
-	for _, name := range sourceFiles(t, ".", "*", "../app", "../app/apperr", "../app/config", "../app/view", "../../core", "../../core/delivery", "../../core/policy") {
+	for _, name := range sourceFiles(t, ".", "*", "../app", "../app/apperr", "../app/config", "../app/view", "../../core", "../../core/delivery", "../../core/internal/peers", "../../core/policy") {
 		eachText(t, name, look)
 	}
 	if checked < 1000 {
