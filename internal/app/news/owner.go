@@ -56,6 +56,7 @@ func AnnounceToOwner(s *app.Session) (stop func()) {
 	return func() {
 		cancel()
 		running.Wait()
+		_ = a.noteKeyExpiry(context.Background(), s) // the next command repeats it
 		a.round()
 	}
 }
@@ -92,7 +93,7 @@ func TellOwner(p *app.App, id *app.Identity, before *config.Config, line string)
 
 func (a *announcer) run(ctx context.Context, s *app.Session) {
 	var changes <-chan struct{} // nil while there is no way to announce
-	var checked int64           // when the agents' mail was last checked
+	var checked int64           // when the agents' mail and the signing key were last checked
 	for backoff.Sleep(ctx, announceInterval) == nil {
 		reloaded := s.NextReload()
 		if _, hasDesktop := a.desktop(); changes == nil && (hasDesktop || a.config().Notify.URL != "") {
@@ -100,7 +101,8 @@ func (a *announcer) run(ctx context.Context, s *app.Session) {
 		}
 		if now := s.Now(); changes != nil && (now < checked || now-checked >= announceRetrySeconds) {
 			checked = now
-			_ = s.Agents().ReportStuck(ctx) // the next check repeats it
+			_ = s.Agents().ReportStuck(ctx) // the next check repeats both
+			_ = a.noteKeyExpiry(ctx, s)
 		}
 		a.round()
 		select {
