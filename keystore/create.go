@@ -35,6 +35,8 @@ type CreateOptions struct {
 	Files map[string][]byte
 	// Command describes the caller to processes that find the lock busy.
 	Command string
+	// ExtraDelegations is as in [Rotation]. Only [CreateRecovered] uses it.
+	ExtraDelegations int
 }
 
 // Create generates an identity: a root, a next root, a signing key, a vault key,

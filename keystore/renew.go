@@ -45,6 +45,9 @@ type Rotation struct {
 	NextRootDigest string
 	// NextPassphrase encrypts the new next root, or is nil.
 	NextPassphrase []byte
+	// ExtraDelegations is the number of dlg events to insert before that of the new
+	// signing key, which raises its seq. Their keys are destroyed at once.
+	ExtraDelegations int
 }
 
 // Delegate atomically replaces the signing key (01#rotation-and-recovery). It
@@ -129,7 +132,7 @@ func (s *Store) rotate(r Rotation, now int64, append func(log *kel.State, root *
 		}
 		keys.log, err = keys.succeed(func(root *suite.SigningKey, next string) (*kel.State, error) {
 			return append(log, root, next)
-		}, r.NotAfter)
+		}, r.ExtraDelegations, r.NotAfter)
 		return err
 	})
 }
@@ -154,14 +157,25 @@ func (r Rotation) check(dir string) error {
 	return checkNextRootTarget(dir, r.NextRootPath, r.NextRootDigest)
 }
 
-// succeed appends a rot event using rotate, then a dlg event with the same
-// timestamp.
-func (k *newKeys) succeed(rotate func(root *suite.SigningKey, next string) (*kel.State, error), notAfter int64) (*kel.State, error) {
+// succeed appends a rot event using rotate, then extra dlg events for unused keys,
+// and the dlg event of the signing key. All have the same timestamp.
+func (k *newKeys) succeed(rotate func(root *suite.SigningKey, next string) (*kel.State, error), extra int, notAfter int64) (*kel.State, error) {
 	root := suite.NewSigningKey(k.root)
 	defer root.Destroy()
 	log, err := rotate(root, k.nextDigest)
 	if err != nil {
 		return nil, err
+	}
+
+	for range extra {
+		seed := suite.NewSeed()
+		unused := publicKey(seed)
+		seed.Destroy()
+
+		log, err = log.Delegate(root, unused, log.LastTS(), log.LastTS()+1)
+		if err != nil {
+			return nil, err
+		}
 	}
 	return log.Delegate(root, publicKey(k.signing), log.LastTS(), notAfter)
 }
@@ -277,7 +291,7 @@ func CreateRecovered(o CreateOptions, seen *kel.State, nextRoot *suite.Seed, now
 		k.chooseNext(o.NextRootDigest)
 		log, err := k.succeed(func(root *suite.SigningKey, next string) (*kel.State, error) {
 			return recoverFrom(seen, root, next, now)
-		}, notAfter)
+		}, o.ExtraDelegations, notAfter)
 		if err != nil {
 			k.destroy()
 			return nil, err

@@ -36,12 +36,14 @@ type RecoveredKeys struct {
 	Log           *kel.State
 	NextRoot      *suite.Seed
 	Now, NotAfter int64 // the time of the new events, and when the new signing key expires
+	ExtraKeys     int   // see [keystore.Rotation.ExtraDelegations]
 }
 
 // CreateRecovered recovers an identity into a new folder. It publishes nothing.
 func (a *App) CreateRecovered(ctx context.Context, n NewIdentity, k RecoveredKeys) (*Identity, error) {
 	return a.createFolder(ctx, n, func(o keystore.CreateOptions) (*keystore.Store, error) {
 		o.Lifetime = k.NotAfter - k.Now
+		o.ExtraDelegations = k.ExtraKeys
 		return keystore.CreateRecovered(o, k.Log, k.NextRoot, k.Now)
 	})
 }

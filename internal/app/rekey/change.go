@@ -114,6 +114,19 @@ func (c *Change) addEffects(ctx context.Context, s *app.Session) error {
 // PlanDelegation plans a new signing key.
 func (c *Change) PlanDelegation() {
 	c.Plan.setEvents(c.log, c.log.Seq(), c.log.Budget(), kel.Delegation)
+	c.Plan.ShortensKeyLife = c.shortensKeyLife()
+}
+
+func (c *Change) shortensKeyLife() bool {
+	current := c.log.Delegated()
+	return current != nil && (current.NotAfter == 0 || current.NotAfter > c.options.NotAfter)
+}
+
+// RenewalDue reports whether the signing key is missing, has expired, or is in the period in
+// which commands warn of its expiry.
+func RenewalDue(log *kel.State, now int64) bool {
+	current := log.Delegated()
+	return current == nil || (current.NotAfter != 0 && current.NotAfter-now < app.KeyEndsSoon)
 }
 
 // Delegate saves a new signing key.
@@ -142,6 +155,7 @@ func (c *Change) CheckRoutine() error {
 // PlanRotation plans a new root, next root and signing key.
 func (c *Change) PlanRotation() {
 	c.Plan.setEvents(c.log, c.log.Seq(), c.log.Budget(), kel.Rotation, kel.Delegation)
+	c.Plan.ShortensKeyLife = c.shortensKeyLife()
 }
 
 // NextRoots holds the recovery key that becomes the root, and describes its successor.
@@ -168,7 +182,14 @@ func (c *Change) Rotate(next NextRoots) error {
 }
 
 func (c *Change) rotation(next NextRoots) keystore.Rotation {
-	r := keystore.Rotation{Renewal: c.renewal(), NextRoot: next.Current, NextRootPath: next.Path, NextRootDigest: next.Digest, NextPassphrase: next.Passphrase}
+	r := keystore.Rotation{
+		Renewal:          c.renewal(),
+		NextRoot:         next.Current,
+		NextRootPath:     next.Path,
+		NextRootDigest:   next.Digest,
+		NextPassphrase:   next.Passphrase,
+		ExtraDelegations: c.Plan.ExtraKeys,
+	}
 	r.Files = func() (map[string][]byte, error) { // runs under the identity's lock
 		s, err := config.ReadSettings(c.Identity.Store.Dir())
 		if err != nil {

@@ -1,6 +1,7 @@
 package rekey
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,9 @@ import (
 type Outcome struct {
 	Published *core.Published // nil if nothing was published
 	NextSteps []string
+	Untold    []UntoldPeer // set by a recovery
+
+	withoutPermit int // contacts that have not been sent a new permit
 }
 
 // Finish records a saved change in the audit log and publishes it. It then sends new
@@ -31,36 +35,52 @@ func (c *Change) Finish(ctx context.Context) (o Outcome, err error) {
 	c.app.Note(c.Identity, notes...)
 	c.app.EndUnlock(c.Plan.ACEID)
 	failpoint.Here(failpoint.ChangeMade)
-	withoutPermit := c.Plan.Refreshes
-	if !c.options.Offline {
-		o.Published, withoutPermit, err = c.announce(ctx)
+
+	o.withoutPermit = c.Plan.Refreshes
+	if !c.options.Offline || c.isRecovery() {
+		err = c.announce(ctx, &o)
 	}
-	o.NextSteps = c.nextSteps(withoutPermit)
+
+	o.NextSteps = c.nextSteps(o)
 	if c.options.Offline || err != nil {
 		o.NextSteps = slices.Insert(o.NextSteps, 0, "publish the new key, or the relay will refuse this identity: "+c.ace("publish"))
 	}
 	return o, apperr.DefaultHint(err, "the new keys are saved; to publish them: %s", c.ace("publish"))
 }
 
-// announce publishes the new key and sends the new permits. It returns how many contacts
-// have not been sent one.
-func (c *Change) announce(ctx context.Context) (p *core.Published, withoutPermit int, err error) {
+func (c *Change) isRecovery() bool { return c.event == audit.KeyRecovered }
+
+// announce publishes the new key, sends the new permits and records the results in o.
+func (c *Change) announce(ctx context.Context, o *Outcome) error {
 	s, err := c.app.OpenSession(ctx, c.Identity, c.Passphrase)
 	if err != nil {
-		return nil, c.Plan.Refreshes, err
+		return err
 	}
 	defer s.Close()
-	if p, err = c.publishKey(ctx, s); p == nil {
-		return nil, c.Plan.Refreshes, err
+
+	published, publishErr := c.publishKey(ctx, s)
+	if published != nil {
+		o.Published = published
+		if left, err := c.sendPermits(ctx, s); err == nil { // the next upkeep reports a failure
+			o.withoutPermit = left
+		}
 	}
-	if withoutPermit, err = s.RefreshPermits(ctx); err != nil {
-		withoutPermit = c.Plan.Refreshes // the next upkeep reports the failure
+
+	if c.isRecovery() {
+		o.Untold, err = untoldPeers(context.WithoutCancel(ctx), s)
 	}
-	return p, withoutPermit, nil
+	return cmp.Or(publishErr, err)
+}
+
+func (c *Change) sendPermits(ctx context.Context, s *app.Session) (left int, err error) {
+	if c.isRecovery() {
+		return c.tellContacts(ctx, s)
+	}
+	return s.RefreshPermits(ctx)
 }
 
 func (c *Change) publishKey(ctx context.Context, s *app.Session) (*core.Published, error) {
-	if s.Relay() == "" {
+	if c.options.Offline || s.Relay() == "" {
 		return nil, nil
 	}
 	c.publish.Unasked = true
@@ -76,19 +96,13 @@ func (c *Change) publishKey(ctx context.Context, s *app.Session) (*core.Publishe
 }
 
 // nextSteps lists what peers need after the key change.
-func (c *Change) nextSteps(withoutPermit int) []string {
+func (c *Change) nextSteps(o Outcome) []string {
 	all := []string{}
-	if last := c.Plan.lastSeq(); c.Plan.droppedKey() >= last {
-		again := "permit renew PEER"
-		if c.newFolder {
-			again = "connect PEER" // there are no contacts yet
-		}
-		// A receiver refreshes its pin only for a greater seq
-		// (06#receive-pipeline step 3).
-		all = append(all, fmt.Sprintf("a peer that knows a dropped key, from key change %d or later, ignores you for up to a week, or until it runs ace lookup; after that, give it a permit: %s", last, c.ace(again)))
+	if o.withoutPermit > 0 {
+		all = append(all, fmt.Sprintf("issue new permits to %s (ace send, pull or listen does this too): %s", view.Count(o.withoutPermit, "contact"), c.ace("maintain")))
 	}
-	if withoutPermit > 0 {
-		all = append(all, fmt.Sprintf("issue new permits to %s (ace send, pull or listen does this too): %s", view.Count(withoutPermit, "contact"), c.ace("maintain")))
+	if c.isRecovery() {
+		all = append(all, c.recoverySteps(o.Untold)...)
 	}
 	return all
 }

@@ -16,6 +16,10 @@ type Plan struct {
 	Events       []Event `json:"events"`
 	Dropped      []Event `json:"dropped"`
 	KeyExpiresAt int64   `json:"key_expires_at"`
+	// ShortensKeyLife is true if a renewal or rotation replaces a key that would last longer.
+	ShortensKeyLife bool `json:"shortens_key_life"`
+	// ExtraKeys is how many of a recovery's delegations are for keys that it destroys at once.
+	ExtraKeys int `json:"extra_keys"`
 	// NextRoot is the file of the new next root, null when the root stays.
 	NextRoot *string `json:"next_root"`
 	// NextRootDigest is set instead if the new next root is held elsewhere.

@@ -182,6 +182,9 @@ func (r *Recovery) merge(log *kel.State, source string) error {
 		return nil
 	}
 	if start := r.Log.EpochStart(); start == log.EpochStart() && r.Log.Events()[start].Hash == log.Events()[start].Hash {
+		if log.Seq() > r.Log.Seq() {
+			r.Log = log // the recovery should pass the longer branch
+		}
 		return nil
 	}
 	return apperr.SetHint(err, "the logs from %s and %s have different roots; use an empty --home folder and pass the log that matches your recovery key with --kel", r.Sources[0], source)
@@ -203,7 +206,8 @@ func (r *Recovery) Preview() (p Plan) {
 }
 
 func (r *Recovery) complete(p *Plan) {
-	p.setEvents(r.Log, r.Log.EpochStart(), r.Log.RecoveryBudget(), kel.Rotation, kel.Delegation)
+	p.ExtraKeys = extraKeys(r.Log.EpochStart(), r.Log.Seq())
+	p.setEvents(r.Log, r.Log.EpochStart(), r.Log.RecoveryBudget(), recoveryEvents(p.ExtraKeys)...)
 	p.RelayChecked = r.own.Log != nil
 }
 
@@ -269,6 +273,12 @@ func (r *Recovery) Apply(ctx context.Context, c *Change, next NextRoots) (err er
 	c.Identity, err = r.app.CreateRecovered(ctx, app.NewIdentity{
 		Name: name, Settings: c.Identity.Settings, Passphrase: c.Passphrase, Keyring: r.app.WantsKeyring(name),
 		NextRootPath: next.Path, NextRootDigest: next.Digest, NextPassphrase: next.Passphrase,
-	}, app.RecoveredKeys{Log: r.Log, NextRoot: next.Current, Now: c.options.Now, NotAfter: c.options.NotAfter})
+	}, app.RecoveredKeys{
+		Log:       r.Log,
+		NextRoot:  next.Current,
+		Now:       c.options.Now,
+		NotAfter:  c.options.NotAfter,
+		ExtraKeys: c.Plan.ExtraKeys,
+	})
 	return err
 }

@@ -27,7 +27,7 @@ func (c *Change) importSettings(from *Recovery) {
 	c.importCard(from.own.Card)
 	c.importDescriptor(from.own.Descriptor)
 	c.omit("rules that accept contact requests automatically", "card set --accept PROFILE")
-	c.omit("contacts and their permits", "connect PEER")
+	c.omit("contacts and their permits", "contact invite PEER -o FILE")
 	c.omit("rooms of others (ask each owner for a new link)", "join LINK")
 	c.Plan.NotTakenOver = append(c.Plan.NotTakenOver, Omitted{"rooms that you own (a member runs this command)", "ace room create NAME --members-of OLD"})
 	c.omit("blocked peers", "contact block PEER")

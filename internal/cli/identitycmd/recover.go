@@ -32,6 +32,9 @@ func newIdentityRecoverCmd(a *command.Invocation) *cobra.Command {
 were stolen or lost. Recovery revokes the current root and every signing key
 that it authorised, and writes a new recovery key to a new file.
 
+The command notifies your contacts, and lists those that it could not reach. A
+contact refuses the old keys once it has fetched the notice.
+
 If the identity is on this machine, its messages and contacts stay. Otherwise
 ace gets the public log from --from-relay or --kel, and creates the identity
 under the name given with --as. Messages, contacts and permits are then lost.

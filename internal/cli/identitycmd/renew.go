@@ -65,6 +65,8 @@ type renewedResult struct {
 	Published *view.PublishedResult `json:"published"`
 	// ToCome lists the remaining steps.
 	ToCome []string `json:"to_come"`
+	// NotTold lists the contacts that a recovery could not notify.
+	NotTold []rekey.UntoldPeer `json:"not_told,omitempty"`
 
 	planShown bool // the plan is already on the terminal
 }
@@ -81,6 +83,9 @@ func (r renewedResult) Render(p *view.Page) {
 	}
 	if r.Published != nil {
 		r.Published.Render(p)
+	}
+	for _, peer := range r.NotTold {
+		p.Row("not told", p.Peer(peer.ACEID, peer.Name))
 	}
 	for _, step := range r.ToCome {
 		sentence(p, "next: %s", step)
@@ -102,7 +107,13 @@ func (r planView) Render(p *view.Page) {
 	for _, e := range r.Events {
 		eventRow(p, p.Label("appends", "adds"), e.Seq, e.Type)
 	}
+	if r.ExtraKeys > 0 {
+		planRow(p, "extra keys", strconv.Itoa(r.ExtraKeys), "of these signing keys, destroyed at once, so that other clients and earlier releases notice the recovery")
+	}
 	p.Row(p.Label("signing key until", "new key expires"), p.Time(r.KeyExpiresAt))
+	if r.ShortensKeyLife {
+		p.Row("shorter life", "the new key expires before the one that it replaces; --not-after 366d gives the longest life")
+	}
 	if r.NextRoot != nil {
 		p.Row(p.Label("next root", "new recovery key"), *r.NextRoot)
 	}
@@ -213,7 +224,7 @@ func (r *renewal) confirm(ctx context.Context, question string) error {
 // finish publishes a saved key change and prints the result.
 func (r *renewal) finish(ctx context.Context) error {
 	outcome, err := r.Finish(ctx)
-	answer := renewedResult{Plan: r.Plan, ToCome: outcome.NextSteps, planShown: r.planShown}
+	answer := renewedResult{Plan: r.Plan, ToCome: outcome.NextSteps, NotTold: outcome.Untold, planShown: r.planShown}
 	if outcome.Published != nil {
 		answer.Published = new(command.PublishedResult(r.Plan.ACEID, *outcome.Published))
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
-	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
 // A recovery on a new machine must list every setting that it does not restore.
@@ -36,7 +35,7 @@ func TestBareRecoveryListsOmittedSettings(t *testing.T) {
 	plan := bare.Must(recovering(s, "--from-relay", "dev")...)
 	for _, want := range []string{
 		"permits voided\tall", "card set --pay ACCOUNT", "card set --erc8004", "card set --settlement stripe-link,stablecoin:ASSET",
-		"card set --accept", "delegation publish FILE", "example:note:1", "profile install FILE", "connect PEER",
+		"card set --accept", "delegation publish FILE", "example:note:1", "profile install FILE", "contact invite PEER",
 	} {
 		if !strings.Contains(plan, want) {
 			t.Errorf("no %q in:\n%s", want, plan)
@@ -44,32 +43,5 @@ func TestBareRecoveryListsOmittedSettings(t *testing.T) {
 	}
 	if card := bare.Must("card", "show"); !strings.Contains(card, "stripe-link") || strings.Contains(card+plan, "0xbad") || strings.Contains(plan, "ace:core") {
 		t.Errorf("%s\n%s", plan, card)
-	}
-}
-
-// A peer that pinned a dropped key discards the automatic permit, so the plan must name
-// the command that issues another.
-func TestPermitAfterAFork(t *testing.T) {
-	testsize.Long(t)
-	t.Parallel()
-	clitest.SkipUnderRace(t)
-	for name, command := range map[string]string{"folder": "--as default permit renew", "bare": "connect"} {
-		t.Run(name, func(t *testing.T) {
-			s := clitest.BesideRelay(t)
-			s.Must("identity", "delegate")
-			bob, own := s.Befriend(), s.Must("identity", "show", "--jq", ".ace_id")
-			owner := s
-			if name == "bare" {
-				owner = otherMachine(s)
-			}
-			owner.Says(apperr.ExitOK, "after that, give it a permit: ace "+command+" PEER", recovering(s, "--from-relay", "dev")...)
-			owner.Must("maintain")
-			s.Must("--as", "bob", "pull")
-			s.Must("--as", "bob", "lookup", own)
-			s.Says(apperr.ExitOK, `"can_send":false`, "--as", "bob", "why", own, "--json")
-			owner.Must(append(strings.Fields(command), bob)...)
-			s.Must("--as", "bob", "pull")
-			s.Says(apperr.ExitOK, `"state":"relayed"`, "--as", "bob", "send", own, "hi", "--json")
-		})
 	}
 }
