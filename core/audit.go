@@ -2,11 +2,10 @@ package core
 
 import (
 	"context"
-	"strings"
 
 	"github.com/ace-toolkit/ace/core/audit"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/text/shortid"
 )
 
 // AuditEntry is one row of the audit log (see package [audit]). Fields that do
@@ -41,7 +40,7 @@ type AuditFilter struct {
 // Code: invalid_argument if f.MessageID is malformed.
 func (e *Endpoint) Audit(ctx context.Context, f AuditFilter) (list []AuditEntry, err error) {
 	if f.MessageID != "" {
-		if err := checkMessagePrefix(f.MessageID); err != nil {
+		if err := shortid.Check(f.MessageID); err != nil {
 			return nil, err
 		}
 	}
@@ -64,13 +63,4 @@ func (e *Endpoint) Audit(ctx context.Context, f AuditFilter) (list []AuditEntry,
 		return err
 	})
 	return list, err
-}
-
-// checkMessagePrefix checks that id is a message ID or a long enough prefix of
-// one.
-func checkMessagePrefix(id string) error {
-	if len(id) < minMessagePrefix || strings.Trim(id, "0123456789abcdef-") != "" {
-		return fault.New(fault.InvalidArgument, "%.80q is not a message ID: give the ID or at least its first %d characters", id, minMessagePrefix)
-	}
-	return nil
 }

@@ -6,10 +6,8 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/text/shortid"
 )
-
-// minMessagePrefix is the length of the shortest accepted message ID prefix.
-const minMessagePrefix = 8
 
 // Message is a received message. From is the sender's verified ACE ID, and
 // PeerName its petname, if any. SentAt is by the sender's clock.
@@ -128,27 +126,21 @@ func (e *Endpoint) FindMessage(ctx context.Context, id, from string) (Message, e
 }
 
 func (e *Endpoint) find(ctx context.Context, id, from string) (m Message, damaged, err error) {
-	if err := checkMessagePrefix(id); err != nil {
-		return m, nil, err
-	}
 	err = e.store.View(ctx, func(tx *store.Tx) error {
-		found, err := tx.MessagesWithPrefix(id, from, 2)
-		switch {
-		case err != nil:
-			return err
-		case len(found) == 0:
-			return fault.New(fault.InvalidArgument, "no message %q in the inbox", id)
-		case len(found) > 1 && found[0].MessageID == found[1].MessageID:
-			return fault.New(fault.InvalidArgument, "%q matches messages from both %s and %s: specify the sender", id, found[0].Peer, found[1].Peer)
-		case len(found) > 1:
-			return fault.New(fault.InvalidArgument, "%q matches several messages: give more characters of the ID", id)
-		}
-		name, err := tx.Name(found[0].Peer)
+		lookup := func(prefix string) ([]store.Message, error) { return tx.MessagesWithPrefix(prefix, from, 2) }
+		identify := func(m store.Message) (id, sender string) { return m.MessageID, m.Peer }
+		found, err := shortid.Resolve(id, lookup, identify)
 		if err != nil {
 			return err
 		}
-		damaged = found[0].Damaged
-		m, err = linkedMessageOf(tx, found[0], name)
+
+		name, err := tx.Name(found.Peer)
+		if err != nil {
+			return err
+		}
+
+		damaged = found.Damaged
+		m, err = linkedMessageOf(tx, found, name)
 		return err
 	})
 	return m, damaged, err

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/text/shortid"
 )
 
 // Trace is the locally recorded timeline of one outgoing or incoming message.
@@ -88,7 +89,7 @@ const (
 // Code: invalid_argument if id is malformed, ambiguous or unknown. Old messages
 // may have been pruned.
 func (e *Endpoint) Trace(ctx context.Context, id, from string) (traces []Trace, err error) {
-	if err := checkMessagePrefix(id); err != nil {
+	if err := shortid.Check(id); err != nil {
 		return nil, err
 	}
 	now, err := e.now()

@@ -3,9 +3,9 @@ package mcp
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/text/shortid"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
@@ -13,7 +13,7 @@ import (
 // that the caller could read. It returns any other error unchanged.
 func (c *call) explainWithdrawn(ctx context.Context, err error, typed string) error {
 	id := userinput.MessageID(typed)
-	if !errors.Is(err, fault.InvalidArgument) || len(id) < 8 || strings.Trim(id, "0123456789abcdef-") != "" {
+	if !errors.Is(err, fault.InvalidArgument) || !shortid.Valid(id) {
 		return err
 	}
 	t, _ := c.session.Rooms().Trace(ctx, id) // the ID need not be that of a post

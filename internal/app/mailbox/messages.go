@@ -5,10 +5,9 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/text/shortid"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
@@ -17,8 +16,6 @@ const (
 	// batchSize bounds the rows of one transaction. Short transactions bound memory,
 	// let other writers in, and do not keep the write-ahead log from being truncated.
 	batchSize = 128
-	// minIDPrefix is the shortest start of a message ID that Find accepts.
-	minIDPrefix = 8
 )
 
 // before returns the exclusive upper bound of the positions that q covers.
@@ -138,35 +135,46 @@ func (b *Mailbox) After(ctx context.Context, after Position, f Filter, hit func(
 	return end, err
 }
 
-// Find returns the message, in any folder, that matches f and whose ID starts with
-// id. It fails with invalid_argument unless there is exactly one.
-func (b *Mailbox) Find(ctx context.Context, id string, f Filter) (Message, error) {
-	id = userinput.MessageID(id)
-	if len(id) < minIDPrefix || strings.Trim(id, "0123456789abcdef-") != "" {
-		return Message{}, fault.New(fault.InvalidArgument, "%.80q is not a message ID or its first %d characters", id, minIDPrefix)
-	}
-	match := newMatcher(f)
-	var found []Message
-	err := b.store.View(ctx, func(tx *store.Tx) error {
-		rows, err := tx.MailWithPrefix(id)
-		for i := 0; err == nil && i < len(rows) && len(found) < 2; i++ {
-			match := match
-			if rows[i].Outgoing() && rows[i].RoomID() != "" && f.Sent {
-				match.Peer = "" // the caller may name the recipient of one copy
-			}
-			found, err = b.read(tx, found, rows[i], match)
-		}
+// Find returns the message, in any folder, that matches f and whose ID or post ID starts with
+// what a user has typed. It fails with invalid_argument unless there is exactly one.
+func (b *Mailbox) Find(ctx context.Context, typed string, f Filter) (m Message, err error) {
+	err = b.store.View(ctx, func(tx *store.Tx) (err error) {
+		lookup := func(prefix string) ([]Message, error) { return b.withPrefix(tx, prefix, f) }
+		m, err = shortid.Resolve(userinput.MessageID(typed), lookup, Message.idAndSender)
 		return err
 	})
-	switch {
-	case err != nil:
-		return Message{}, err
-	case len(found) == 0:
-		return Message{}, fault.New(fault.InvalidArgument, "no message has the ID %.80q", id)
-	case len(found) == 1:
-		return found[0], nil
-	case found[0].MessageID == found[1].MessageID:
-		return Message{}, fault.New(fault.InvalidArgument, "two senders used the message ID %q: name the sender or recipient", id)
+	return m, err
+}
+
+// withPrefix returns at most two messages that match f and have an ID that starts with prefix.
+func (b *Mailbox) withPrefix(tx *store.Tx, prefix string, f Filter) ([]Message, error) {
+	rows, err := tx.MailWithPrefix(prefix)
+	if err != nil {
+		return nil, err
 	}
-	return Message{}, fault.New(fault.InvalidArgument, "several message IDs start with %q: type more characters", id)
+
+	var found []Message
+	for _, row := range rows {
+		match := newMatcher(f)
+		isOwnPost := row.Outgoing() && row.RoomID() != ""
+		if isOwnPost && f.Sent {
+			match.Peer = "" // the caller may name the recipient of one copy
+		}
+
+		found, err = b.read(tx, found, row, match)
+		if err != nil {
+			return nil, err
+		}
+		if len(found) == 2 {
+			break
+		}
+	}
+	return found, nil
+}
+
+func (m Message) idAndSender() (id, sender string) {
+	if m.Outgoing {
+		return m.MessageID, "you"
+	}
+	return m.MessageID, m.Peer.ID
 }

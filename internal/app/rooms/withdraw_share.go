@@ -4,25 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/text/shortid"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
-// minIDPrefix is how many characters of an ID must be typed.
-const minIDPrefix = view.MessageIDShown
-
 // postPrefix checks a typed ID of a post or of one of its messages. Code: invalid_argument.
 func postPrefix(typed string) (string, error) {
 	id := userinput.MessageID(typed)
-	if len(id) < minIDPrefix || strings.Trim(id, "0123456789abcdef-") != "" {
-		return "", apperr.SetHint(fault.New(fault.InvalidArgument, "%.80q is not the ID of a post, or its first %d characters", typed, minIDPrefix), "ace room read ROOM shows the IDs")
+	if !shortid.Valid(id) {
+		return "", apperr.SetHint(fault.New(fault.InvalidArgument, "%.80q is not the ID of a post, or its first %d characters", typed, shortid.MinLength), "ace room read ROOM shows the IDs")
 	}
 	return id, nil
 }
@@ -159,8 +156,8 @@ func (r Service) explainWithdrawOrShare(err error, in room.Room, member string) 
 	switch member = termtext.Line(member); {
 	case errors.Is(err, room.ErrNoPost):
 		return apperr.SetHint(err, "only a post in a room can be withdrawn, and ace room read ROOM shows the IDs; to stop another message, run ace outbox abandon ID")
-	case errors.Is(err, room.ErrAmbiguous):
-		return apperr.SetHint(err, "type more characters; ace room read ROOM --json shows the whole IDs")
+	case errors.Is(err, shortid.ErrAmbiguous):
+		return apperr.SetHint(err, "ace room read ROOM --json shows the whole IDs")
 	case errors.Is(err, room.ErrNotAuthor):
 		return apperr.SetHint(err, "ask one of them; to delete it only on this machine, run ace trash ID")
 	case errors.Is(err, room.ErrNotAgents):

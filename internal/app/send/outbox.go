@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/text/shortid"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
@@ -42,21 +43,23 @@ func (s *Sender) Entry(ctx context.Context, typed string) (core.Outgoing, error)
 
 // completeOutgoingID expands a prefix. It returns any other text unchanged.
 func (s *Sender) completeOutgoingID(ctx context.Context, prefix string) (string, error) {
-	if wire.IsMessageID(prefix) || len(prefix) < view.MessageIDShown {
+	if wire.IsMessageID(prefix) || !shortid.Valid(prefix) {
 		return prefix, nil
 	}
-	var entries []store.OutboxEntry
+
+	var entry store.OutboxEntry
 	err := s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {
-		entries, err = tx.OutboxWithPrefix(prefix, 2)
+		lookup := func(prefix string) ([]store.OutboxEntry, error) { return tx.OutboxWithPrefix(prefix, 2) }
+		entry, err = shortid.Resolve(prefix, lookup, nil)
 		return err
 	})
 	switch {
-	case err != nil || len(entries) == 0:
-		return prefix, err
-	case len(entries) > 1:
-		return "", apperr.SetHint(fault.New(fault.InvalidArgument, "several message IDs start with %q", prefix), "use a full ID from ace outbox list --json")
+	case errors.Is(err, shortid.ErrUnknown):
+		return prefix, nil
+	case errors.Is(err, shortid.ErrAmbiguous):
+		return "", apperr.SetHint(err, "use a full ID from ace outbox list --json")
 	}
-	return entries[0].MessageID, nil
+	return entry.MessageID, err
 }
 
 // Retry attempts a message now and returns its new state. An expired message is queued

@@ -21,6 +21,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/text/shortid"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
@@ -166,7 +167,7 @@ func runInspect(ctx context.Context, a *command.Invocation, subject string, o in
 // isMessageID reports whether an argument is the start of a message ID and not the
 // name of a file.
 func isMessageID(subject string) bool {
-	if id := userinput.MessageID(subject); len(id) < view.MessageIDShown || strings.Trim(id, "0123456789abcdef-") != "" {
+	if !shortid.Valid(userinput.MessageID(subject)) {
 		return false
 	}
 	_, err := os.Lstat(subject)

@@ -64,7 +64,6 @@ var (
 	FirstPlace         = post.FirstPlace
 	LastPlace          = post.LastPlace
 	ErrAlone           = post.ErrAlone
-	ErrAmbiguous       = post.ErrAmbiguous
 	ErrCannotReceive   = post.ErrCannotReceive
 	ErrMembershipEnded = post.ErrMembershipEnded
 	ErrNoPost          = post.ErrNoPost

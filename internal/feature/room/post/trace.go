@@ -2,9 +2,11 @@ package post
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/text/shortid"
 )
 
 // Trace is what is stored of a post, whether or not it still has a message.
@@ -22,7 +24,7 @@ type Trace struct {
 func (p postRef) idIn(room string) string { return Post{Room: room, ID: p.Post}.IDFor(p.Author) }
 
 // Trace returns the post whose ID, or one of whose message IDs, starts with prefix. The prefix must
-// consist of hex digits and hyphens. Code: invalid_argument, with [ErrNoPost] or [ErrAmbiguous].
+// consist of hex digits and hyphens. Code: invalid_argument, with [ErrNoPost] or [shortid.ErrAmbiguous].
 func (r Posts) Trace(ctx context.Context, prefix string) (t Trace, err error) {
 	err = r.view(ctx, func(tx Tx) error {
 		t, err = tx.findTrace(prefix)
@@ -32,7 +34,19 @@ func (r Posts) Trace(ctx context.Context, prefix string) (t Trace, err error) {
 }
 
 func (tx Tx) findTrace(prefix string) (Trace, error) {
-	ids, err := tx.Texts(`SELECT id FROM post WHERE id >= ?1 AND id < ?2
+	id, err := shortid.Resolve(prefix, tx.postIDsWithPrefix, nil)
+	if errors.Is(err, shortid.ErrUnknown) {
+		return Trace{}, fault.Wrapf(fault.InvalidArgument, ErrNoPost, "%.80q", prefix)
+	}
+	if err != nil {
+		return Trace{}, err
+	}
+	return tx.trace(id)
+}
+
+// postIDsWithPrefix returns the IDs of at most two stored, shared, deleted or withdrawn posts.
+func (tx Tx) postIDsWithPrefix(prefix string) ([]string, error) {
+	return tx.Texts(`SELECT id FROM post WHERE id >= ?1 AND id < ?2
 		UNION SELECT id FROM post WHERE message_id >= ?1 AND message_id < ?2
 		UNION SELECT p.id FROM room_copy AS c CROSS JOIN post AS p ON p.room = c.room AND p.key = c.post AND p.own WHERE c.message_id >= ?1 AND c.message_id < ?2
 		UNION SELECT post_id FROM room_shared WHERE post_id >= ?1 AND post_id < ?2
@@ -41,15 +55,6 @@ func (tx Tx) findTrace(prefix string) (Trace, error) {
 		UNION SELECT post_id FROM room_withdrawal WHERE post_id >= ?1 AND post_id < ?2 AND +applied
 		UNION SELECT post_id FROM room_withdrawn_message CROSS JOIN room_withdrawal ON seq = withdrawal WHERE message_id >= ?1 AND message_id < ?2 LIMIT 2`,
 		prefix, prefix+"~")
-	switch {
-	case err != nil:
-		return Trace{}, err
-	case len(ids) == 0:
-		return Trace{}, fault.Wrapf(fault.InvalidArgument, ErrNoPost, "%.80q", prefix)
-	case len(ids) > 1:
-		return Trace{}, fault.Wrapf(fault.InvalidArgument, ErrAmbiguous, "%.80q", prefix)
-	}
-	return tx.trace(ids[0])
 }
 
 // trace has only the post's ID if nothing is stored of it.

@@ -44,7 +44,6 @@ var ErrWithdrawn = errors.New("the post with this idempotency key was withdrawn"
 // The causes for which [Posts.Withdraw] refuses.
 var (
 	ErrNoPost    = errors.New("no post has that ID")
-	ErrAmbiguous = errors.New("several posts have IDs that start like that")
 	ErrNotAuthor = errors.New("only its author or the room's owner can withdraw a post")
 	ErrNotAgents = errors.New("an agent can withdraw only the posts that it has written")
 )
