@@ -16,7 +16,7 @@ import (
 
 func inboxBox() *box {
 	b := folderBox("Inbox", mailbox.Inbox, "No conversations yet.\nNew messages appear here as they arrive.")
-	b.count = func(t mailbox.Counts) int { return t.Inbox.Unread }
+	b.count = func(t mailbox.Counts) int { return t.Inbox.Unseen }
 	conversations := b.list
 	b.list = func(ctx context.Context, s *app.Session, q mailbox.Query) ([]entry, bool, error) {
 		entries, more, err := conversations(ctx, s, q)
@@ -76,10 +76,10 @@ func (c conversation) row() row {
 	if c.Last.Outgoing {
 		r.preview = draw.Join(draw.Text(theme.Accent, "you: "), r.preview)
 	}
-	r.attention = c.Unread > 0
+	r.attention = c.Unseen > 0
 	switch {
 	case r.attention:
-		r.state = draw.Text(theme.Title, fmt.Sprintf("%d new", c.Unread))
+		r.state = draw.Text(theme.Title, fmt.Sprintf("%d new", c.Unseen))
 	case c.HasDraft:
 		r.state = draw.Text(theme.Warn, "draft")
 	}

@@ -204,7 +204,7 @@ func frameMessage(msg mailbox.Message, content *draw.Doc, now time.Time) *draw.D
 	header, state := draw.Text(role, name), draw.Line(nil)
 	if msg.Outgoing {
 		state = messageState(msg)
-	} else if msg.Unread {
+	} else if msg.Unseen {
 		state = draw.Text(theme.Accent, "● new")
 	}
 	if at := minuteOf(msg.ShownAt(), now); at != "" {

@@ -14,7 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/mailbox/mailboxtest"
 )
 
-func (a agent) unread() int { return must(a.Mailbox().Counts(a.ctx)).Inbox.Unread }
+func (a agent) unread() int { return must(a.Mailbox().Counts(a.ctx)).Inbox.Unseen }
 
 func numberedLines(n int) string {
 	var b strings.Builder
@@ -90,7 +90,7 @@ func TestCommandsActOnTheSelectedMessage(t *testing.T) {
 	d.press("j", "d").see("Moved 1 message to the trash", "┃ note-003").lacks("note-002")
 	d.press("K", "K", "e").see("archived", "┃ note-000")
 	counts := must(alice.Mailbox().Counts(w.ctx))
-	if want := (mailbox.FolderCount{Messages: 2, Unread: 1}); counts.Inbox != want || counts.Trash.Messages != 1 || len(must(alice.Mailbox().Drafts(w.ctx))) > 0 {
+	if want := (mailbox.FolderCount{Messages: 2, Unseen: 1}); counts.Inbox != want || counts.Trash.Messages != 1 || len(must(alice.Mailbox().Drafts(w.ctx))) > 0 {
 		t.Errorf("counts %+v", counts)
 	}
 	d.press("zzz").see("note-002").lacks("archived").lacks("1 new")

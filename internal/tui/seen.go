@@ -44,7 +44,7 @@ func (r *reader) expose() (complete []mailbox.Position) {
 func (r *reader) addExposure(complete []mailbox.Position, msg shownMessage, shown exposure) []mailbox.Position {
 	before := r.exposure[msg.Position]
 	r.exposure[msg.Position] |= shown
-	if before != allShown && before|shown == allShown && (msg.Unread || msg.Outgoing) {
+	if before != allShown && before|shown == allShown && (msg.Unseen || msg.Outgoing) {
 		return append(complete, msg.Position)
 	}
 	return complete

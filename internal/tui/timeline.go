@@ -95,13 +95,13 @@ func (r readRequest) placeOf(ctx context.Context, s *app.Session, at mailbox.Pos
 	return cmp.Or(place, rooms.Newest), err
 }
 
-// firstUnread returns the position of the first unread message in the order of reading, or 0.
-func (c conversation) firstUnread(ctx context.Context, s *app.Session) (mailbox.Position, error) {
+// firstUnseen returns the position of the first unseen message in the order of reading, or 0.
+func (c conversation) firstUnseen(ctx context.Context, s *app.Session) (mailbox.Position, error) {
 	folder := cmp.Or(c.Folder, mailbox.Inbox)
 	if !c.isRoom() || folder != mailbox.Inbox {
-		return s.Mailbox().FirstUnread(ctx, c.Key, folder)
+		return s.Mailbox().FirstUnseen(ctx, c.Key, folder)
 	}
-	place, err := rooms.Of(s).FirstUnread(ctx, c.Key.RoomID())
+	place, err := rooms.Of(s).FirstUnseen(ctx, c.Key.RoomID())
 	if place == "" {
 		return 0, err
 	}

@@ -39,21 +39,21 @@ type shownMessage struct {
 	event   *rooms.Entry
 }
 
-// read shows a window of the conversation. Without one, it opens at the first unread
+// read shows a window of the conversation. Without one, it opens at the first unseen
 // message, or else at the start of the last.
 func (c conversation) read(ctx context.Context, s *app.Session, r readRequest) (page, error) {
 	if r.window.From != 0 {
 		return c.readWindow(ctx, s, r, r.previous.divider)
 	}
-	unread, err := c.firstUnread(ctx, s)
+	unseen, err := c.firstUnseen(ctx, s)
 	if err != nil {
 		return page{}, err
 	}
-	r.window.From = cmp.Or(unread, mailbox.Newest)
+	r.window.From = cmp.Or(unseen, mailbox.Newest)
 	r.window.To = r.window.From
-	p, err := c.readWindow(ctx, s, r, unread)
+	p, err := c.readWindow(ctx, s, r, unseen)
 	if n := len(p.messages); n > 0 {
-		p.start = cmp.Or(unread, p.messages[n-1].Position)
+		p.start = cmp.Or(unseen, p.messages[n-1].Position)
 	}
 	return p, err
 }

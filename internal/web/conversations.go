@@ -28,7 +28,7 @@ func (r *request) showConversations() error {
 			from.add(`{}: `, author(c.Last))
 		}
 		rows.add(`<li><a href="{}#new"><span class="row"><span>{}{}</span>{} {}</span><span class="preview">{}{}</span></a></li>`,
-			r.transcriptURL(c.Key), name(c.Peer.Name()), kind, badge(c.Unread, "new"), r.time(c.Last.ShownAt()), from, preview(c.Last))
+			r.transcriptURL(c.Key), name(c.Peer.Name()), kind, badge(c.Unseen, "new"), r.time(c.Last.ShownAt()), from, preview(c.Last))
 	}
 	b := listOr(rows, "No conversations yet.")
 	b.add(`<div class="actions"><a class="button" href="{}">Rooms and contacts</a>`, r.url("/contacts"))

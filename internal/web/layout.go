@@ -75,7 +75,7 @@ func (r *request) menu(current string) (b fragment) {
 		b.add(`<a href="{}"{}>{}{}</a>`, r.url(path), when(path == current, ` aria-current="page"`), label, badge(count, unit))
 	}
 	entry(waitingPath, "Waiting", counts.Approvals+counts.ExpiredHolds+counts.Requests+counts.Quarantine+len(invitations), "to decide")
-	entry(conversationsPath, "Conversations", counts.Inbox.Unread, "new")
+	entry(conversationsPath, "Conversations", counts.Inbox.Unseen, "new")
 	entry(activityPath, "Activity", 0, "")
 	// The warning is in the menu, which stays in view when a conversation opens at its end.
 	if current != activityPath && r.s.Receiver().Problem() != "" {

@@ -28,7 +28,7 @@ type transcript struct {
 	audience     fragment     // who gets a new message
 	obstacle     string       // why a new message would not arrive, or ""
 	absence      string       // the days from which posts may still come, unless an entry names them
-	unread       rooms.Unread // only on the newest page of a room
+	unseenPosts  rooms.Unseen // only on the newest page of a room
 	markSeen     func() error // nil if there is nothing to mark
 }
 
@@ -91,8 +91,8 @@ func (r *request) readTimeline(in room.Room) (t transcript, err error) {
 		t.markSeen = r.markShown(t)
 		return t, nil
 	}
-	t.unread, err = service.Unread(ctx, in.ID, p)
-	t.markSeen = func() error { return service.MarkRead(ctx, t.unread) }
+	t.unseenPosts, err = service.Unseen(ctx, in.ID, p)
+	t.markSeen = func() error { return service.MarkSeen(ctx, t.unseenPosts) }
 	return t, err
 }
 
@@ -115,7 +115,7 @@ func (r *request) event(e rooms.Entry) fragment {
 // unseen returns the positions of the messages on the page that no person has opened.
 func (t transcript) unseen() (list []mailbox.Position) {
 	for _, e := range t.entries {
-		if e.message.Unread {
+		if e.message.Unseen {
 			list = append(list, e.message.Position)
 		}
 	}
@@ -225,9 +225,9 @@ func (r *request) addEntries(b *fragment, k mailbox.Key, t transcript) error {
 		return nil
 	}
 	if t.older {
-		b.add(`<div class="actions"><a class="button" href="{}#new">Older messages{}</a></div>`, r.transcriptURL(k, "before", t.entries[0].cursor), badge(t.unread.Backlog, "new"))
+		b.add(`<div class="actions"><a class="button" href="{}#new">Older messages{}</a></div>`, r.transcriptURL(k, "before", t.entries[0].cursor), badge(t.unseenPosts.Backlog, "new"))
 	}
-	firstUnseen := slices.IndexFunc(t.entries, func(e entry) bool { return e.message.Unread })
+	firstUnseen := slices.IndexFunc(t.entries, func(e entry) bool { return e.message.Unseen })
 	for i, e := range t.entries {
 		b.add(when(i == firstUnseen, `<p class="divider" id="new">New messages</p>`))
 		b.add(when(firstUnseen < 0 && i == len(t.entries)-1, `<div id="new"></div>`))
@@ -243,9 +243,9 @@ func (r *request) addEntries(b *fragment, k mailbox.Key, t transcript) error {
 	if t.newer {
 		b.add(`{}`, keyed("newer", build(`<div class="actions"><a class="button" href="{}">Newer messages</a></div>`, r.transcriptURL(k, "after", t.entries[len(t.entries)-1].cursor))))
 	}
-	if t.unread.Late > 0 {
+	if t.unseenPosts.Late > 0 {
 		b.add(`{}`, keyed("late", build(`<div class="actions"><a class="button" href="{}#new">Read {} that arrived late</a></div>`,
-			r.transcriptURL(k, "after", string(t.unread.LateAfter)), view.Count(t.unread.Late, "older post"))))
+			r.transcriptURL(k, "after", string(t.unseenPosts.LateAfter)), view.Count(t.unseenPosts.Late, "older post"))))
 	}
 	if t.markSeen == nil || !r.isOwnVisit() {
 		return nil

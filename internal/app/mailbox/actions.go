@@ -39,7 +39,7 @@ func (b *Mailbox) MarkSeen(ctx context.Context, s Selection) (Change, error) {
 	return b.apply(ctx, s, (*store.Tx).UnseenMail, func(_ store.Mail, m *marks) { m.seen = true })
 }
 
-// MarkUnseen makes received messages unread again.
+// MarkUnseen makes received messages unseen again.
 func (b *Mailbox) MarkUnseen(ctx context.Context, s Selection) (Change, error) {
 	return b.apply(ctx, s, (*store.Tx).Mail, func(row store.Mail, m *marks) { m.seen = m.seen && row.Outgoing() })
 }

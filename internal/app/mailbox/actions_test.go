@@ -26,9 +26,9 @@ func (f *fixture) checkTotals(t *testing.T) {
 			}
 			want[i].Messages++
 			total.Messages++
-			if m.Unread {
-				want[i].Unread++
-				total.Unread++
+			if m.Unseen {
+				want[i].Unseen++
+				total.Unseen++
 			}
 		}
 		equal(t, "count of "+string(folder), count, total)

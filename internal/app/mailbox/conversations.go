@@ -68,7 +68,7 @@ func (q Query) excludes(c store.Conversation) bool {
 	if q.Conversation.Peer != "" && q.Conversation != key {
 		return true
 	}
-	return !matcher(q.Filter).key(key) || q.Filter.Unread && c.Unread == 0
+	return !matcher(q.Filter).key(key) || q.Filter.Unseen && c.Unread == 0
 }
 
 func (b *Mailbox) readConversation(tx *store.Tx, c store.Conversation) (Conversation, error) {
@@ -86,7 +86,7 @@ func (b *Mailbox) readConversation(tx *store.Tx, c store.Conversation) (Conversa
 	last := messages[0]
 	return Conversation{
 		Key: last.Key(), Peer: last.With(), Folder: last.Folder, Last: last,
-		Messages: c.Messages, Unread: c.Unread, HasDraft: c.HasDraft,
+		Messages: c.Messages, Unseen: c.Unread, HasDraft: c.HasDraft,
 	}, nil
 }
 

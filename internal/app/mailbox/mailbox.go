@@ -31,7 +31,7 @@ func (b *Mailbox) Counts(ctx context.Context) (c Counts, err error) {
 	now := b.now()
 	err = b.store.View(ctx, func(tx *store.Tx) (err error) {
 		for folder, count := range map[Folder]*FolderCount{Inbox: &c.Inbox, Archive: &c.Archive, Trash: &c.Trash} {
-			if count.Messages, count.Unread, err = tx.CountFolder(string(folder)); err != nil {
+			if count.Messages, count.Unseen, err = tx.CountFolder(string(folder)); err != nil {
 				return err
 			}
 		}
@@ -91,7 +91,7 @@ func readPeer(tx *store.Tx, id string) (p Peer, err error) {
 func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match matcher) (_ []Message, err error) {
 	m := Message{
 		Position: Position(row.Position), Peer: Peer{ID: row.Peer}, Outgoing: row.Outgoing(), Type: row.Type, ThreadID: row.ThreadID,
-		At: row.At, Folder: Folder(row.Folder), TrashedAt: row.TrashedAt, Unread: !row.Outgoing() && !row.Seen, Room: Room{ID: row.RoomID()},
+		At: row.At, Folder: Folder(row.Folder), TrashedAt: row.TrashedAt, Unseen: !row.Outgoing() && !row.Seen, Room: Room{ID: row.RoomID()},
 	}
 	if !match.header(m) {
 		return list, nil

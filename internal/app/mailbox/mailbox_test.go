@@ -128,8 +128,8 @@ func TestFilters(t *testing.T) {
 		{Filter{State: "delivered"}, "[2]"},
 		{Filter{Thread: "job-7"}, "[3]"},
 		{Filter{Type: "ace:commerce:rfq:1"}, "[]"},
-		{Filter{Unread: true}, "[3]"},
-		{Filter{Read: true}, "[2 1]"},
+		{Filter{Unseen: true}, "[3]"},
+		{Filter{Seen: true}, "[2 1]"},
 		{Filter{Unhandled: true}, "[3 1]"}, // seen and archived messages still wait for a handler
 		{Filter{Since: start + 2, Before: start + 3}, "[2]"},
 	} {

@@ -52,8 +52,8 @@ func (f matcher) header(m Message) bool {
 	case f.Type != "" && f.Type != m.Type,
 		(f.Received || f.Unhandled) && m.Outgoing,
 		f.Sent && !m.Outgoing,
-		f.Unread && !m.Unread,
-		f.Read && m.Unread,
+		f.Unseen && !m.Unseen,
+		f.Seen && m.Unseen,
 		m.At < f.Since,
 		f.Before != 0 && m.At >= f.Before:
 		return false

@@ -115,7 +115,7 @@ func (f *Filter) setIs(typed string) error {
 		return err
 	}
 	flags := map[string]*bool{
-		"unread": &f.Unread, "read": &f.Read, "unhandled": &f.Unhandled,
+		"unread": &f.Unseen, "read": &f.Seen, "unhandled": &f.Unhandled,
 		"damaged": &f.Damaged, "received": &f.Received, "outgoing": &f.Sent,
 	}
 	if flag, ok := flags[value]; ok {

@@ -13,7 +13,7 @@ var parseTime = time.Unix(start, 0).UTC()
 
 var validFilters = map[string]Filter{
 	"":                                      {},
-	"from:bob type:rfq is:unread before:2d": {Peer: "bob", Received: true, Type: "rfq", Unread: true, Before: start - 2*86400},
+	"from:bob type:rfq is:unread before:2d": {Peer: "bob", Received: true, Type: "rfq", Unseen: true, Before: start - 2*86400},
 	" TO:Bob\u00a0In:TRASH is:Pending-Approval\r\n": {Peer: "Bob", Sent: true, Folder: Trash, State: "pending_approval"},
 	`with:@bob@host:8443 thread:"job 7"`:            {Peer: "@bob@host:8443", Thread: "job 7"},
 	`since:2020-01-01 before:"2 h ago"`:             {Since: 1577836800, Before: start - 7200},

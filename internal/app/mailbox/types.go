@@ -68,7 +68,7 @@ type Message struct {
 	State     string     // one of the core.State constants
 	Folder    Folder
 	TrashedAt int64 // 0 outside Trash
-	Unread    bool  // received and not yet seen
+	Unseen    bool  // received and not yet seen
 	// Writer is the own token, agent or handler that wrote the message, in either direction.
 	Writer store.Writer
 
@@ -114,7 +114,7 @@ type Conversation struct {
 	Key              Key
 	Peer             Peer
 	Folder           Folder
-	Messages, Unread int
+	Messages, Unseen int
 	Last             Message
 	HasDraft         bool
 }
@@ -129,7 +129,7 @@ type Filter struct {
 	Thread         string // full thread ID
 	State          string
 	Received, Sent bool
-	Unread, Read   bool
+	Unseen, Seen   bool
 	Unhandled      bool
 	Damaged        bool
 	Since, Before  int64    // Since <= At < Before, so a late post counts from its arrival
@@ -157,7 +157,7 @@ type ConversationPage struct {
 }
 
 // FolderCount is the size of one folder.
-type FolderCount struct{ Messages, Unread int }
+type FolderCount struct{ Messages, Unseen int }
 
 // Counts are the totals for a status bar. A post counts once.
 type Counts struct {

@@ -74,9 +74,9 @@ func (b *Mailbox) readMargin(tx *store.Tx, rows []store.Mail, n int) (list []Mes
 	return list, nil
 }
 
-// FirstUnread returns the position of a conversation's oldest unread message in a
+// FirstUnseen returns the position of a conversation's oldest unseen message in a
 // folder, or 0.
-func (b *Mailbox) FirstUnread(ctx context.Context, k Key, folder Folder) (Position, error) {
+func (b *Mailbox) FirstUnseen(ctx context.Context, k Key, folder Folder) (Position, error) {
 	var position int64
 	err := b.store.View(ctx, func(tx *store.Tx) (err error) {
 		position, err = tx.FirstUnreadMail(k.Peer, k.ThreadID, string(folder))

@@ -114,7 +114,7 @@ func (r Service) petname(ctx context.Context, peer string) string {
 func (r Service) Summarize(ctx context.Context, in room.Room) view.RoomSummary {
 	a, _ := r.s.Rooms().Attention(ctx, in.ID) // the caller's own work reports a failing store
 	return view.RoomSummary{
-		ID: &in.ID, Name: &in.Name, State: string(in.State), Members: len(in.Present()), Unread: int(a.Unread), Muted: a.Muted,
+		ID: &in.ID, Name: &in.Name, State: string(in.State), Members: len(in.Present()), Unread: int(a.Unseen), Muted: a.Muted,
 		Owner: in.Owner, OwnerName: view.OrNull(r.NameOf(ctx, in, in.Owner)),
 	}
 }

@@ -111,7 +111,7 @@ type Query struct {
 type Page struct {
 	Entries      []Entry          // oldest first
 	Older, Newer bool             // the timeline continues on that side
-	End          mailbox.Position // for [Service.Unread]
+	End          mailbox.Position // for [Service.Unseen]
 }
 
 // Timeline returns the posts of a room in the order of writing, with the changes of its
@@ -230,9 +230,9 @@ func (r Service) CursorOf(ctx context.Context, position mailbox.Position) (Curso
 	return optionalCursor(r.s.Rooms().PlaceOf(ctx, int64(position)))
 }
 
-// FirstUnread returns the cursor of a room's first unread post in the inbox, or "".
-func (r Service) FirstUnread(ctx context.Context, roomID string) (Cursor, error) {
-	return optionalCursor(r.s.Rooms().FirstUnread(ctx, roomID))
+// FirstUnseen returns the cursor of a room's first unseen post in the inbox, or "".
+func (r Service) FirstUnseen(ctx context.Context, roomID string) (Cursor, error) {
+	return optionalCursor(r.s.Rooms().FirstUnseen(ctx, roomID))
 }
 
 func optionalCursor(p room.Place, found bool, err error) (Cursor, error) {
@@ -242,10 +242,10 @@ func optionalCursor(p room.Place, found bool, err error) (Cursor, error) {
 	return cursorAt(p), nil
 }
 
-// Unread says what reading the newest page of a room does to its unread posts. Those that the
+// Unseen says what reading the newest page of a room does to its unseen posts. Those that the
 // page omits are either backlog, which is marked as seen with the page, or late. A late post has
-// arrived after a post on the page, and stays unread.
-type Unread struct {
+// arrived after a post on the page, and stays unseen.
+type Unseen struct {
 	Backlog, Late int
 	LateSince     int64  // as [Query.Since], it selects all late posts
 	LateAfter     Cursor // as [Query.After], it starts a page at the late post that arrived first
@@ -253,8 +253,8 @@ type Unread struct {
 	seen mailbox.Selection
 }
 
-// Unread classifies the unread posts that had arrived when the newest page of a room was read.
-func (r Service) Unread(ctx context.Context, roomID string, p Page) (u Unread, err error) {
+// Unseen classifies the unseen posts that had arrived when the newest page of a room was read.
+func (r Service) Unseen(ctx context.Context, roomID string, p Page) (u Unseen, err error) {
 	backlogEnd, shown := p.End, map[mailbox.Position]bool{}
 	for _, e := range p.Entries {
 		if !e.IsPost() {
@@ -290,9 +290,9 @@ func (r Service) Unread(ctx context.Context, roomID string, p Page) (u Unread, e
 	return u, err
 }
 
-// MarkRead records that a person has seen a page and its backlog. The posts are not marked as
+// MarkSeen records that a person has seen a page and its backlog. The posts are not marked as
 // handled, so agents still get them.
-func (r Service) MarkRead(ctx context.Context, u Unread) error {
+func (r Service) MarkSeen(ctx context.Context, u Unseen) error {
 	_, err := r.s.Mailbox().MarkSeen(ctx, u.seen)
 	return err
 }

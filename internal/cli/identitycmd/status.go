@@ -151,7 +151,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	if err != nil {
 		return err
 	}
-	answer.Unseen, answer.automatic = counts.Inbox.Unread, a.IO.OutTTY && s.HasAutomaticReader(ctx)
+	answer.Unseen, answer.automatic = counts.Inbox.Unseen, a.IO.OutTTY && s.HasAutomaticReader(ctx)
 	if answer.holds, err = news.NewReader(s).DescribeHolds(ctx); err != nil {
 		return err
 	}

@@ -256,7 +256,7 @@ func follow(ctx context.Context, a *command.Invocation, s *app.Session, f mailbo
 		if err != nil {
 			return err
 		}
-		list[0].seen = byPerson(a) && !m.Unread
+		list[0].seen = byPerson(a) && !m.Unseen
 		if err := a.Print(list[0]); err != nil || !o.markRead {
 			return err
 		}

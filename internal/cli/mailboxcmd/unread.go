@@ -20,7 +20,7 @@ func findSeen(ctx context.Context, s *app.Session, f mailbox.Filter, list inboxL
 	}
 	type key struct{ from, messageID string }
 	unread := map[key]bool{}
-	f.Unread = true
+	f.Unseen = true
 	err := s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: len(list)}, func(m mailbox.Message) error {
 		unread[key{m.Peer.ID, m.MessageID}] = true
 		return nil
@@ -34,7 +34,7 @@ func findSeen(ctx context.Context, s *app.Session, f mailbox.Filter, list inboxL
 // markSeen records that a person has read a message.
 func markSeen(ctx context.Context, s *app.Session, m core.Message) error {
 	found, err := s.Mailbox().Find(ctx, m.MessageID, mailbox.Filter{Received: true, Peer: m.From})
-	if err == nil && found.Unread {
+	if err == nil && found.Unseen {
 		_, err = s.Mailbox().MarkSeen(ctx, mailbox.Selection{Messages: []mailbox.Position{found.Position}})
 	}
 	return err

@@ -76,9 +76,9 @@ func readRoom(ctx context.Context, a *command.Invocation, s *app.Session, typed 
 		return err
 	}
 	byPerson := atTerminal(a) && !a.IsAutomatic()
-	var unread rooms.Unread
+	var unseen rooms.Unseen
 	if byPerson {
-		if unread, err = service.Unread(ctx, in.ID, page); err != nil {
+		if unseen, err = service.Unseen(ctx, in.ID, page); err != nil {
 			return err
 		}
 	}
@@ -87,8 +87,8 @@ func readRoom(ctx context.Context, a *command.Invocation, s *app.Session, typed 
 		condition = " if you omit --since"
 	}
 	switch {
-	case unread.Backlog > 0:
-		a.Say("Older posts are left out, including %s that you have not seen; --limit 0 shows all%s.", view.Count(unread.Backlog+unread.Late, "post"), condition)
+	case unseen.Backlog > 0:
+		a.Say("Older posts are left out, including %s that you have not seen; --limit 0 shows all%s.", view.Count(unseen.Backlog+unseen.Late, "post"), condition)
 	case page.Older:
 		a.Say("Older posts are left out; --limit 0 shows all.")
 	case !slices.ContainsFunc(page.Entries, func(e rooms.Entry) bool { return e.IsPost() || e.IsShared() }):
@@ -121,11 +121,11 @@ func readRoom(ctx context.Context, a *command.Invocation, s *app.Session, typed 
 	if err != nil || !byPerson {
 		return err
 	}
-	if unread.Late > 0 {
-		a.Say("Still unread: %s that arrived late. Run: %s", view.Count(unread.Late, "older post"),
-			a.CommandLine(a.Options.Identity, fmt.Sprintf("room read %s --since %d --limit 0", view.ShellQuote(in.Name), unread.LateSince)))
+	if unseen.Late > 0 {
+		a.Say("Still unread: %s that arrived late. Run: %s", view.Count(unseen.Late, "older post"),
+			a.CommandLine(a.Options.Identity, fmt.Sprintf("room read %s --since %d --limit 0", view.ShellQuote(in.Name), unseen.LateSince)))
 	}
-	return service.MarkRead(ctx, unread)
+	return service.MarkSeen(ctx, unseen)
 }
 
 func resultOf(ctx context.Context, s *app.Session, page rooms.Page, q rooms.Query) view.Result {

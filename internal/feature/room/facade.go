@@ -171,9 +171,9 @@ func (r Rooms) PlaceOf(ctx context.Context, position int64) (Place, bool, error)
 	return r.posts().PlaceOf(ctx, position)
 }
 
-// FirstUnread is [post.Posts.FirstUnread].
-func (r Rooms) FirstUnread(ctx context.Context, roomID string) (Place, bool, error) {
-	return r.posts().FirstUnread(ctx, roomID)
+// FirstUnseen is [post.Posts.FirstUnseen].
+func (r Rooms) FirstUnseen(ctx context.Context, roomID string) (Place, bool, error) {
+	return r.posts().FirstUnseen(ctx, roomID)
 }
 
 // Attention is [post.Posts.Attention].

@@ -42,7 +42,7 @@ func (u *user) wantConversations(want ...string) {
 	var got []string
 	total := 0
 	for _, c := range page.Conversations {
-		got, total = append(got, fmt.Sprintf("%s %d/%d", c.Peer.Name(), c.Messages, c.Unread)), total+c.Messages
+		got, total = append(got, fmt.Sprintf("%s %d/%d", c.Peer.Name(), c.Messages, c.Unseen)), total+c.Messages
 	}
 	counts, err := u.mailbox().Counts(u.t.Context())
 	u.must(err)

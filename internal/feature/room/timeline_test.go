@@ -110,10 +110,10 @@ func TestTimelineFollowsFilingAndDeletion(t *testing.T) {
 	w.must(err)
 	attention, err := bob.rooms().Attention(t.Context(), bob.room().ID)
 	w.must(err)
-	first, _, err := bob.rooms().FirstUnread(t.Context(), bob.room().ID)
+	first, _, err := bob.rooms().FirstUnseen(t.Context(), bob.room().ID)
 	w.must(err)
-	if got := bob.transcript(); got != "archived kept" || attention.Unread != 2 || first != list[3].Place {
-		t.Errorf("bob reads %q, with %d unread from %v", got, attention.Unread, first)
+	if got := bob.transcript(); got != "archived kept" || attention.Unseen != 2 || first != list[3].Place {
+		t.Errorf("bob reads %q, with %d unread from %v", got, attention.Unseen, first)
 	}
 	if trash, all := bob.entries(room.Span{Folder: "trash"}), bob.entries(room.Span{Folder: "all", PostsOnly: true}); len(trash) != 1 || len(all) != 3 {
 		t.Errorf("the trash has %v, and all folders have %v", trash, all)

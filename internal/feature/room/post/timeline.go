@@ -123,9 +123,9 @@ func (r Posts) PlaceOf(ctx context.Context, position int64) (p Place, found bool
 	return p, found, err
 }
 
-// FirstUnread returns the place of the first post in the inbox that no person has seen. It
+// FirstUnseen returns the place of the first post in the inbox that no person has seen. It
 // reads no post that arrived before the oldest such one.
-func (r Posts) FirstUnread(ctx context.Context, roomID string) (p Place, found bool, err error) {
+func (r Posts) FirstUnseen(ctx context.Context, roomID string) (p Place, found bool, err error) {
 	err = r.view(ctx, func(tx Tx) error {
 		found, err = tx.Row(`SELECT e.at, e.member, e.seq FROM room_entry AS e WHERE e.source IN (
 			SELECT source FROM mail WHERE peer = ?1 AND thread_id = '' AND folder = 'inbox' AND +source > 0 AND NOT seen ORDER BY position DESC
@@ -138,7 +138,7 @@ func (r Posts) FirstUnread(ctx context.Context, roomID string) (p Place, found b
 
 // Attention says how a room asks for the user's attention.
 type Attention struct {
-	Unread int64 // the posts outside the trash that no person has seen
+	Unseen int64 // the posts outside the trash that no person has seen
 	Muted  bool  // only mentions and answers notify
 }
 
@@ -146,7 +146,7 @@ type Attention struct {
 func (r Posts) Attention(ctx context.Context, roomID string) (a Attention, err error) {
 	err = r.view(ctx, func(tx Tx) error {
 		_, err := tx.Row(`SELECT (SELECT coalesce(sum(unread), 0) FROM conversation WHERE peer = ? AND thread_id = '' AND folder <> 'trash'),
-			EXISTS (SELECT 1 FROM room_muted WHERE room = ?)`, []any{Address(roomID), roomID}, &a.Unread, &a.Muted)
+			EXISTS (SELECT 1 FROM room_muted WHERE room = ?)`, []any{Address(roomID), roomID}, &a.Unseen, &a.Muted)
 		return err
 	})
 	return a, err
