@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/internal/text/shortid"
-	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
 const (
@@ -133,48 +131,4 @@ func (b *Mailbox) After(ctx context.Context, after Position, f Filter, hit func(
 		}
 	}
 	return end, err
-}
-
-// Find returns the message, in any folder, that matches f and whose ID or post ID starts with
-// what a user has typed. It fails with invalid_argument unless there is exactly one.
-func (b *Mailbox) Find(ctx context.Context, typed string, f Filter) (m Message, err error) {
-	err = b.store.View(ctx, func(tx *store.Tx) (err error) {
-		lookup := func(prefix string) ([]Message, error) { return b.withPrefix(tx, prefix, f) }
-		m, err = shortid.Resolve(userinput.MessageID(typed), lookup, Message.idAndSender)
-		return err
-	})
-	return m, err
-}
-
-// withPrefix returns at most two messages that match f and have an ID that starts with prefix.
-func (b *Mailbox) withPrefix(tx *store.Tx, prefix string, f Filter) ([]Message, error) {
-	rows, err := tx.MailWithPrefix(prefix)
-	if err != nil {
-		return nil, err
-	}
-
-	var found []Message
-	for _, row := range rows {
-		match := newMatcher(f)
-		isOwnPost := row.Outgoing() && row.RoomID() != ""
-		if isOwnPost && f.Sent {
-			match.Peer = "" // the caller may name the recipient of one copy
-		}
-
-		found, err = b.read(tx, found, row, match)
-		if err != nil {
-			return nil, err
-		}
-		if len(found) == 2 {
-			break
-		}
-	}
-	return found, nil
-}
-
-func (m Message) idAndSender() (id, sender string) {
-	if m.Outgoing {
-		return m.MessageID, "you"
-	}
-	return m.MessageID, m.Peer.ID
 }
