@@ -101,10 +101,25 @@ var built = map[string][]string{
 		"SELECT " + threadColumns + " FROM thread WHERE profile = ? AND peer = ? ORDER BY head_at, peer, thread_id"},
 	"PendingOn": {`SELECT message_id FROM outbox WHERE peer = ? AND thread_id = ? AND thread_id <> '' AND state = 'pending'
 		AND (attempts = 0 OR first_attempt_at > ?) AND (deadline = 0 OR deadline > ?) AND type IN (?, ?, ?) LIMIT 1`},
+	"MailByArrival":   arrivalStatements(),
+	"statement":       nil, // builds those of MailByArrival
 	"apply":           nil, // once in the life of a store
 	"vaultTables":     nil, // reads the schema
 	"LeaveVault":      nil, // empties whole tables
 	"StoppedByBackup": nil, // once in a restore
+}
+
+func arrivalStatements() (statements []string) {
+	unhandled := MessageFilter{Peer: roomPrefix + "id", Unhandled: true}
+	for _, r := range []ArrivalRange{
+		{},
+		{MessageFilter: unhandled, Before: 1},
+		{MessageFilter: unhandled, SkipQuiet: true, OldestFirst: true},
+	} {
+		query, _ := r.statement()
+		statements = append(statements, query)
+	}
+	return statements
 }
 
 // What upkeep, receiving and sending ask of the store costs what they get,

@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/serve"
 	"github.com/ace-toolkit/ace/internal/app/token"
 	"github.com/ace-toolkit/ace/internal/app/view"
@@ -203,26 +204,45 @@ func (s *eventStream) reportBacklog(ctx context.Context) error {
 	release := s.session.Hold()
 	requests, err := s.peers.RequestHeads(ctx)
 	release()
-	for i := 0; err == nil && i < len(requests); i++ {
-		err = s.report(ctx, "", store.News{Kind: store.NewsRequested, At: requests[i].ReceivedAt, Peer: requests[i].Peer})
+	if err != nil {
+		return err
 	}
-	if err == nil && s.consumer != nil {
+
+	for _, request := range requests {
+		n := store.News{Kind: store.NewsRequested, At: request.ReceivedAt, Peer: request.Peer}
+		if err := s.report(ctx, "", n); err != nil {
+			return err
+		}
+	}
+
+	if s.consumer != nil {
 		return s.reportMail(ctx)
 	}
-	for position := int64(0); err == nil; {
-		var m store.Message
-		release := s.session.Hold()
-		m, position, err = s.news.NextReceived(ctx, store.MessageFilter{Unhandled: true}, position)
-		release()
-		if err != nil || position == 0 {
-			break
-		}
-		n := store.News{Kind: store.NewsReceived, Peer: m.Peer, MessageID: m.MessageID}
-		s.replayed[n] = true
-		n.At = m.ReceivedAt
-		err = s.report(ctx, "", n)
+	return s.reportUnhandled(ctx)
+}
+
+// reportUnhandled reports every unhandled message, oldest first.
+func (s *eventStream) reportUnhandled(ctx context.Context) error {
+	q := mailbox.Query{
+		Filter:      mailbox.Filter{Folder: mailbox.All, Unhandled: true},
+		OldestFirst: true,
 	}
-	return err
+	for {
+		release := s.session.Hold()
+		m, found, err := s.session.Mailbox().First(ctx, q)
+		release()
+		if err != nil || !found {
+			return err
+		}
+		q.Behind = m.Arrival
+
+		n := store.News{Kind: store.NewsReceived, Peer: m.Peer.ID, MessageID: m.MessageID}
+		s.replayed[n] = true
+		n.At = m.At
+		if err := s.report(ctx, "", n); err != nil {
+			return err
+		}
+	}
 }
 
 // report writes one event. It does not hold the session while a slow client reads.

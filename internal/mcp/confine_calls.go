@@ -96,13 +96,13 @@ func errNoMessage(ctx context.Context, argument string) error {
 }
 
 // receivedHere finds a received message of the caller's conversation. from may be "".
-func (c *call) receivedHere(ctx context.Context, messageID, from string) (core.Message, bool) {
+func (c *call) receivedHere(ctx context.Context, messageID, from string) (mailbox.Message, bool) {
 	if own := c.endpoint.ACEID(); cmp.Or(from, own) == own && c.isNoticeHere(ctx, messageID) {
-		m, err := c.endpoint.Message(ctx, messageID, own)
+		m, err := c.session.Mailbox().ReadReceived(ctx, messageID, own)
 		return m, err == nil
 	}
-	m, err := c.endpoint.FindMessage(ctx, messageID, cmp.Or(from, c.caller.Only))
-	return m, err == nil && c.isReceivedHere(m)
+	m, err := c.session.Mailbox().FindReceived(ctx, messageID, cmp.Or(from, c.caller.Only))
+	return m, err == nil && m.With().ID == c.caller.Only
 }
 
 // isNoticeHere reports whether a local message tells the caller of a post in its room. That is how
@@ -110,13 +110,6 @@ func (c *call) receivedHere(ctx context.Context, messageID, from string) (core.M
 func (c *call) isNoticeHere(ctx context.Context, messageID string) bool {
 	mail := agents.Mail{Peer: c.endpoint.ACEID(), MessageID: messageID}
 	return c.session.Agents().IsNoticeFor(ctx, mail, c.session.Agent(ctx).Name(), c.caller.Only)
-}
-
-func (c *call) isReceivedHere(m core.Message) bool {
-	if m.RoomID != "" {
-		return m.RoomID == c.onlyRoom()
-	}
-	return m.From == c.caller.Only
 }
 
 // isQueuedHere reports whether an outgoing message, a post or a copy of one belongs to the
@@ -133,9 +126,8 @@ func (c *call) sees(ctx context.Context, m mailbox.Message) bool {
 	if c.caller.Only == "" {
 		return true
 	}
-	m, err := c.session.Mailbox().Placed(ctx, m)
-	if err != nil || m.With().ID != c.caller.Only {
-		return err == nil && m.With().ID == c.endpoint.ACEID() && c.isNoticeHere(ctx, m.MessageID)
+	if m.With().ID != c.caller.Only {
+		return m.With().ID == c.endpoint.ACEID() && c.isNoticeHere(ctx, m.MessageID)
 	}
 	if !m.Outgoing || m.State == core.StateDelivered {
 		return true
@@ -226,11 +218,11 @@ func (c *call) confineSend(ctx context.Context, run runner) (result, error) {
 		if !ok {
 			return result{}, c.explainWithdrawn(ctx, errNoMessage(ctx, "replyTo"), c.args.text("replyTo"))
 		}
-		if !named && (to == answered.From || to != "" && to == c.authorName(ctx, answered)) { // a reply to a post goes to its room
+		if !named && (to == answered.Peer.ID || to != "" && to == c.authorName(ctx, answered)) { // a reply to a post goes to its room
 			named, agent = true, ""
 		}
-		if answered.From == c.endpoint.ACEID() { // the sender turns a reply to a notice into a post
-			recipient, agent = answered.From, ""
+		if answered.Peer.ID == c.endpoint.ACEID() { // the sender turns a reply to a notice into a post
+			recipient, agent = answered.Peer.ID, ""
 		}
 	}
 	if !named {
@@ -244,12 +236,11 @@ func (c *call) confineSend(ctx context.Context, run runner) (result, error) {
 }
 
 // authorName returns the name with which results show the author of a post, or "".
-func (c *call) authorName(ctx context.Context, m core.Message) string {
-	p, _ := c.session.Mailbox().MemberNames(ctx, m.RoomID, m.From) // the ID serves too
-	if c.isForeignName(ctx, p.Petname) {
+func (c *call) authorName(ctx context.Context, m mailbox.Message) string {
+	if c.isForeignName(ctx, m.Peer.Petname) {
 		return ""
 	}
-	return p.Petname
+	return m.Peer.Petname
 }
 
 // checkRecipient fails if a request would leave the caller's conversation, once its reply and
@@ -305,7 +296,7 @@ func (c *call) confineList(ctx context.Context, run runner) (result, error) {
 func (c *call) confineAck(ctx context.Context, run runner) (result, error) {
 	for i, item := range c.args.value("messages").Items() {
 		named := arguments{item}
-		if m, ok := c.receivedHere(ctx, named.text("messageId"), named.text("from")); !ok || m.From != named.text("from") {
+		if m, ok := c.receivedHere(ctx, named.text("messageId"), named.text("from")); !ok || m.Peer.ID != named.text("from") {
 			return result{}, c.explainWithdrawn(ctx, errNoMessage(ctx, fmt.Sprintf("messages[%d]", i)), named.text("messageId"))
 		}
 	}

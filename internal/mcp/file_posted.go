@@ -34,7 +34,7 @@ func (c *call) postedFile(ctx context.Context) (core.File, bool) {
 func (c *call) pinFile(ctx context.Context, sender string) bool {
 	if m, ok := c.receivedHere(ctx, c.args.text("messageId"), c.args.text(sender)); ok {
 		c.set("messageId", m.MessageID)
-		c.set(sender, m.From)
+		c.set(sender, m.Peer.ID)
 		return true
 	}
 	f, ok := c.postedFile(ctx)

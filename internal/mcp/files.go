@@ -104,7 +104,7 @@ func (c *call) receivedFile(ctx context.Context, sender string) (f core.File, er
 	if err != nil {
 		return f, err
 	}
-	m, err := c.endpoint.Message(ctx, c.args.text("messageId"), peer)
+	m, err := c.session.Mailbox().ReadReceived(ctx, c.args.text("messageId"), peer)
 	if err == nil && m.Type != file.ID {
 		err = fault.New(fault.InvalidArgument, "message %s is not a file", m.MessageID)
 	}
@@ -112,7 +112,7 @@ func (c *call) receivedFile(ctx context.Context, sender string) (f core.File, er
 		return f, apperr.DefaultHint(err, "use the messageId of a message of type %s from ace_inbox, and its sender as %s", file.ID, sender)
 	}
 	info, err := file.Decode(m.Body)
-	return core.File{Info: info, MessageID: m.MessageID, Peer: m.From}, err
+	return core.File{Info: info, MessageID: m.MessageID, Peer: m.Peer.ID}, err
 }
 
 // errFileAsMessage answers ace_send with the type of a file.

@@ -6,8 +6,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/news"
@@ -37,13 +35,26 @@ func (c *call) read(ctx context.Context) (result, error) {
 	})
 }
 
-func (c *call) inboxFilter(ctx context.Context) (f store.MessageFilter, err error) {
-	f = store.MessageFilter{ThreadID: c.args.text("threadId"), Unhandled: c.args.boolean("unreadOnly", true)}
-	if f.Type, err = c.messageType(); err != nil {
-		return f, err
+// inboxFilter returns the filter that the arguments from, type, threadId and unreadOnly state.
+func (c *call) inboxFilter(ctx context.Context) (mailbox.Filter, error) {
+	messageType, err := c.messageType()
+	if err != nil {
+		return mailbox.Filter{}, err
 	}
-	f.Peer, err = c.filterSource(ctx, "from")
-	return f, err
+	peer, err := c.filterSource(ctx, "from")
+	if err != nil {
+		return mailbox.Filter{}, err
+	}
+
+	return mailbox.Filter{
+		Folder:    mailbox.All,
+		Peer:      peer,
+		Agent:     c.peers.OwnAgent(ctx, c.args.text("from")),
+		Type:      messageType,
+		Thread:    c.args.text("threadId"),
+		Received:  true,
+		Unhandled: c.args.boolean("unreadOnly", true),
+	}, nil
 }
 
 // filterSource resolves an optional argument that names a peer, a room or an own agent.
@@ -57,52 +68,52 @@ func (c *call) filterSource(ctx context.Context, argument string) (string, error
 	return c.peers.ResolveSource(ctx, c.args.text(argument))
 }
 
-// walkInbox calls hit for the received messages behind a position, until hit fails.
-// Their positions are those of the inbox, not of the mailbox.
-func (c *call) walkInbox(ctx context.Context, f store.MessageFilter, behind mailbox.Position, hit func(mailbox.Message) error) error {
-	next, author := c.news.NextReceived, c.peers.OwnAgent(ctx, c.args.text("from"))
-	if _, inRoom := room.ParseAddress(f.Peer); f.Unhandled && !inRoom { // a post that wakes nobody must not end a wait
-		next = c.news.NextWaiting
+// walkInbox calls hit for the caller's received messages behind a cursor, until hit fails. Unhandled
+// messages come oldest first, so that they can be processed in order. Other lists come newest first.
+func (c *call) walkInbox(ctx context.Context, f mailbox.Filter, cursor mailbox.Position, hit func(mailbox.Message) error) error {
+	_, inRoom := room.ParseAddress(f.Peer)
+	q := mailbox.Query{
+		Filter:      f,
+		OldestFirst: f.Unhandled,
+		Behind:      mailbox.Arrival(cursor),
+		SkipQuiet:   f.Unhandled && !inRoom, // a post that wakes nobody must not end a wait
 	}
+
+	// The loop reads one message at a time, because a body may have a megabyte.
 	for {
-		stored, position, err := next(ctx, f, int64(behind))
-		if err != nil || position == 0 {
+		m, found, err := c.session.Mailbox().First(ctx, q)
+		if err != nil || !found {
 			return err
 		}
-		behind = mailbox.Position(position)
-		mail := agents.Mail{Peer: stored.Peer, MessageID: stored.MessageID}
-		if author != "" {
-			if labels, err := c.session.Agents().Labels(ctx, mail); err != nil {
-				return err
-			} else if labels[mail].Author != author {
-				continue
-			}
-		}
-		if own, err := c.session.Agent(ctx).Take(ctx, mail); err != nil {
+		q.Behind = m.Arrival
+
+		own, err := c.session.Agent(ctx).Take(ctx, agents.Mail{Peer: m.Peer.ID, MessageID: m.MessageID})
+		if err != nil {
 			return err
-		} else if !own {
+		}
+		if !own {
 			continue
 		}
-		m := mailbox.Message{
-			Position: behind, MessageID: stored.MessageID, Type: stored.Type, ThreadID: stored.ThreadID,
-			At: stored.ReceivedAt, SentAt: stored.SentAt, Handled: stored.Handled,
-		}
-		m.Body, err = wire.Parse(stored.Body, wire.MaxJSONDepth)
-		m.Damaged = stored.Damaged != nil || err != nil
-		if m.Peer, err = c.session.Mailbox().PeerNames(ctx, stored.Peer); err != nil {
-			return err
-		}
-		if err := hit(m); err != nil {
+
+		if err := hit(asInboxEntry(m)); err != nil {
 			return err
 		}
 	}
+}
+
+// asInboxEntry keeps two released values of the action read. Its cursors count arrivals, and the
+// own identity has a display name like any other sender.
+func asInboxEntry(m mailbox.Message) mailbox.Message {
+	m.Position = mailbox.Position(m.Arrival)
+	m.Peer.Own = false
+	return m
 }
 
 // findMessage returns the received message that the argument messageId names, or else
 // the outgoing one.
 func (c *call) findMessage(ctx context.Context, peer string) (mailbox.Message, error) {
 	id := c.args.text("messageId")
-	m, err := c.endpoint.Message(ctx, id, peer)
+	m, err := c.session.Mailbox().ReadReceived(ctx, id, peer)
 	if errors.Is(err, fault.InvalidArgument) {
 		if own, failed := c.session.Mailbox().Find(ctx, id, mailbox.Filter{Peer: peer, Sent: true}); failed == nil {
 			return own, nil
@@ -111,10 +122,7 @@ func (c *call) findMessage(ctx context.Context, peer string) (mailbox.Message, e
 	if err != nil {
 		return mailbox.Message{}, apperr.DefaultHint(err, "use messageId and from of a message that ace_inbox returned")
 	}
-	names, err := c.session.Mailbox().PeerNames(ctx, m.From)
-	return mailbox.Message{
-		MessageID: m.MessageID, Peer: names, Type: m.Type, ThreadID: m.ThreadID, Body: m.Body, At: m.ReceivedAt, SentAt: m.SentAt, Handled: m.Handled,
-	}, err
+	return asInboxEntry(m), nil
 }
 
 func (c *call) readOne(ctx context.Context, peer string) (result, error) {
@@ -145,7 +153,7 @@ func (c *call) ack(ctx context.Context) (result, error) {
 		}
 		id := m.text("messageId")
 		if threadid.IsPostID(id) {
-			if post, err := c.endpoint.FindMessage(ctx, id, from); err == nil { // MarkHandled reports an unknown ID
+			if post, err := c.session.Mailbox().FindReceived(ctx, id, from); err == nil { // MarkHandled reports an unknown ID
 				id = post.MessageID
 			}
 		}

@@ -31,7 +31,6 @@ func (c *call) describeBody(entry object, body wire.Value) []byte {
 // describeMessage converts a message of either direction, and returns the result of
 // [call.describeBody].
 func (c *call) describeMessage(ctx context.Context, m mailbox.Message) (entry object, body []byte) {
-	m, _ = c.session.Mailbox().Placed(ctx, m) // the action may have taken effect
 	entry = object{"messageId": m.MessageID, "type": m.Type, "threadId": view.OrNull(m.ThreadID), "inReplyTo": view.OrNull(m.InReplyTo)}
 	if m.IsPost() {
 		addRoom(entry, m)
@@ -105,9 +104,9 @@ func (c *call) mailFilter(ctx context.Context) (f mailbox.Filter, warnings []str
 		return f, nil, err
 	}
 	given, err := c.inboxFilter(ctx)
-	f.Peer, f.Type, f.Thread = cmp.Or(given.Peer, f.Peer), cmp.Or(given.Type, f.Type), cmp.Or(given.ThreadID, f.Thread)
+	f.Peer, f.Type, f.Thread = cmp.Or(given.Peer, f.Peer), cmp.Or(given.Type, f.Type), cmp.Or(given.Thread, f.Thread)
 	if given.Peer != "" {
-		f.Agent = c.peers.OwnAgent(ctx, c.args.text("from"))
+		f.Agent = given.Agent
 	}
 	f.Folder = cmp.Or(f.Folder, mailbox.All)
 	return f, warnings, err

@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/token"
@@ -78,14 +79,14 @@ func (c *call) queue(ctx context.Context, request send.Request) (r result, err e
 	if request.Private = c.args.boolean("private", false); request.Private && answered.MessageID == "" {
 		return r, badArgument("add replyTo, or omit private and address one member as ROOM/MEMBER", "private needs the argument replyTo")
 	} else if request.Private {
-		c.peer, c.recipient = answered.From, answered.From
+		c.peer, c.recipient = answered.Peer.ID, answered.Peer.ID
 	}
 	out, err := c.enqueue(ctx, request)
 	if err != nil {
 		return r, err
 	}
 	// The reply is queued, so a failure to mark must not turn it into an error.
-	acked := answered.MessageID != "" && c.endpoint.MarkHandled(ctx, answered.From, answered.MessageID) == nil
+	acked := answered.MessageID != "" && c.endpoint.MarkHandled(ctx, answered.Peer.ID, answered.MessageID) == nil
 	out = withoutBody(c.sender.FirstAttempt(ctx, withoutBody(out)))
 	r, err = c.await(c.lifetime, func(ctx context.Context) (result, bool, error) {
 		if now, err := c.sender.Refresh(ctx, out); err == nil { // the message is queued even if this fails
@@ -129,15 +130,15 @@ func withoutBody(out core.Outgoing) core.Outgoing {
 }
 
 // answered returns the message that the argument replyTo names, or else a zero one.
-func (c *call) answered(ctx context.Context) (core.Message, error) {
+func (c *call) answered(ctx context.Context) (mailbox.Message, error) {
 	if !c.args.has("replyTo") {
-		return core.Message{}, nil
+		return mailbox.Message{}, nil
 	}
 	from := c.peer
 	if _, toRoom := room.ParseAddress(from); toRoom { // the sender checks that it is a post there
 		from = c.caller.Only
 	}
-	m, err := c.endpoint.Message(ctx, c.args.text("replyTo"), from)
+	m, err := c.session.Mailbox().ReadReceived(ctx, c.args.text("replyTo"), from)
 	if errors.Is(err, fault.InvalidArgument) {
 		err = c.explainWithdrawn(ctx, apperr.SetHint(err, "nothing was queued; replyTo must be the messageId of a message from the recipient"), c.args.text("replyTo"))
 	}

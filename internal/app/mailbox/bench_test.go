@@ -38,6 +38,9 @@ func BenchmarkMailbox(b *testing.B) {
 			search := func(word string) { must(f.Messages(f.ctx, Query{Filter: Filter{Words: []string{word}}, Limit: 20})) }
 			run("first-hits", func() { search("review") })
 			run("full-scan", func() { search("absent") })
+
+			f.update(func(tx *store.Tx) { must(tx.SetAllHandled("", start)) })
+			run("poll", func() { f.oneByOne(Query{Filter: Filter{Folder: All, Unhandled: true}, OldestFirst: true}) })
 			run("revision", func() { must(f.store.Revision(f.ctx)) })
 		})
 	}

@@ -3,6 +3,7 @@ package mailbox
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/text/shortid"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
@@ -17,6 +18,25 @@ func (b *Mailbox) Find(ctx context.Context, typed string, f Filter) (m Message, 
 		return err
 	})
 	return m, err
+}
+
+// FindReceived is [Mailbox.Find] for a received message. from is its sender's ACE ID, its room's
+// address, or "".
+func (b *Mailbox) FindReceived(ctx context.Context, typed, from string) (Message, error) {
+	return b.Find(ctx, typed, Filter{Received: true, Peer: from})
+}
+
+// ReadReceived is [Mailbox.FindReceived] for a caller that needs the body. It fails with
+// storage_failed and [store.ErrDamaged] if the body is damaged.
+func (b *Mailbox) ReadReceived(ctx context.Context, typed, from string) (Message, error) {
+	m, err := b.FindReceived(ctx, typed, from)
+	if err != nil {
+		return Message{}, err
+	}
+	if m.Damaged {
+		return Message{}, fault.Wrapf(fault.StorageFailed, store.ErrDamaged, "message %s", m.MessageID)
+	}
+	return m, nil
 }
 
 // withPrefix returns at most two messages that match f and have an ID that starts with prefix.

@@ -1,6 +1,9 @@
 // Package mailbox presents the messages in an endpoint's store as conversations
 // in folders. It lists, searches and files them, and keeps drafts.
 //
+// Every front end reads stored mail as a [Message]. [Mailbox.Search] runs a [Query], and
+// [Mailbox.Find] resolves a typed ID.
+//
 // It never uses the network and never changes delivery or handler state. Bodies
 // and thread IDs come from peers; callers sanitise them for display.
 package mailbox
@@ -142,6 +145,7 @@ func (m *Message) readReceived(tx *store.Tx, row store.Mail) error {
 	}
 	m.MessageID, m.State, m.SentAt, m.Handled = stored.MessageID, core.StateReceived, stored.SentAt, stored.Handled
 	m.Peer.ID, m.ThreadID = stored.Peer, stored.ThreadID
+	m.Arrival = Arrival(row.Arrival())
 	body, malformed := wire.Parse(stored.Body, wire.MaxJSONDepth)
 	m.Body, m.Damaged = body, stored.Damaged != nil || malformed != nil
 	return nil

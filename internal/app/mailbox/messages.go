@@ -35,31 +35,38 @@ func (b *Mailbox) Messages(ctx context.Context, q Query) (p Page, err error) {
 	return p, err
 }
 
-// Search calls hit for each matching message, newest first, while it scans. It
+// First returns the first result of [Mailbox.Search], and whether there is one. It reads no
+// message beyond that one, so it suits polling.
+func (b *Mailbox) First(ctx context.Context, q Query) (first Message, found bool, err error) {
+	q.Limit = 1
+	err = b.Search(ctx, q, func(m Message) error {
+		first = m
+		found = true
+		return nil
+	})
+	return first, found, err
+}
+
+// Search calls hit for each matching message, in the order of q, while it scans. It
 // stops at q.Limit, when ctx ends or when hit fails. No transaction is open during
 // a call of hit.
 func (b *Mailbox) Search(ctx context.Context, q Query, hit func(Message) error) error {
-	match := newMatcher(q.Filter)
-	if q.Limit <= 0 {
-		q.Limit = math.MaxInt
-	}
-	for {
-		var batch Page
+	s := newScan(q)
+	for !s.done {
+		var batch []Message
 		err := b.store.View(ctx, func(tx *store.Tx) (err error) {
-			batch, err = b.scanBatch(tx, q, match)
+			batch, err = b.scanBatch(tx, &s)
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		if err := report(ctx, batch.Messages, hit); err != nil {
+
+		if err := report(ctx, batch, hit); err != nil {
 			return err
 		}
-		q.Cursor, q.Limit = batch.Next, q.Limit-len(batch.Messages)
-		if q.Cursor == 0 || q.Limit == 0 {
-			return nil
-		}
 	}
+	return nil
 }
 
 func report(ctx context.Context, messages []Message, hit func(Message) error) error {
@@ -72,29 +79,6 @@ func report(ctx context.Context, messages []Message, hit func(Message) error) er
 		}
 	}
 	return nil
-}
-
-// scanBatch returns at most q.Limit matches among the next batchSize rows.
-func (b *Mailbox) scanBatch(tx *store.Tx, q Query, match matcher) (p Page, err error) {
-	var rows []store.Mail
-	for _, folder := range q.Filter.folders() {
-		more, err := tx.Mail(batchOf(q.Conversation, folder, q.before()))
-		if err != nil {
-			return p, err
-		}
-		rows = append(rows, more...)
-	}
-	slices.SortFunc(rows, func(x, y store.Mail) int { return cmp.Compare(y.Position, x.Position) })
-	for i, row := range rows {
-		if p.Messages, err = b.read(tx, p.Messages, row, match); err != nil {
-			return p, err
-		}
-		if i+1 == batchSize || len(p.Messages) == q.Limit {
-			p.Next = Position(row.Position)
-			break
-		}
-	}
-	return p, nil
 }
 
 func batchOf(k Key, folder Folder, before int64) store.MailRange {

@@ -22,6 +22,9 @@ const (
 // messages have higher positions. A position is never reused.
 type Position int64
 
+// Arrival is like [Position], but numbers only the received messages.
+type Arrival int64
+
 // Key identifies a conversation: the messages exchanged with one peer in one
 // thread, or outside any thread. The threads of questions and replies count as none.
 // The posts of a room are one conversation without a thread.
@@ -73,6 +76,7 @@ type Message struct {
 	Writer store.Writer
 
 	// Received messages only.
+	Arrival      Arrival
 	FromAgent    string // the own agent that wrote it, or ""
 	SentAt       int64  // the sender's timestamp
 	Handled      bool
@@ -142,6 +146,12 @@ type Query struct {
 	Conversation Key      // zero: every conversation
 	Cursor       Position // Next of the previous page; 0 starts at the newest
 	Limit        int      // 0: 50 for a page, unlimited for a search
+
+	// A query that sets one of these fields finds only received messages, and must not name a
+	// Conversation.
+	OldestFirst bool
+	Behind      Arrival // the query continues behind this message, in its order
+	SkipQuiet   bool    // leaves out the posts that wake no agent
 }
 
 // Page is one page of messages, newest first.

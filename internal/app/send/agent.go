@@ -97,9 +97,20 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 
 // ownMessage describes a message between own agents as if it were in the outbox.
 func (s *Sender) ownMessage(ctx context.Context, messageID string) (core.Outgoing, error) {
-	m, err := s.Endpoint().Message(ctx, messageID, s.Endpoint().ACEID())
+	m, err := s.Mailbox().ReadReceived(ctx, messageID, s.Endpoint().ACEID())
+	if err != nil {
+		return core.Outgoing{}, err
+	}
+
 	return core.Outgoing{
-		MessageID: m.MessageID, To: m.From, Type: m.Type, ThreadID: m.ThreadID, InReplyTo: m.InReplyTo, Body: m.Body,
-		State: core.StateDelivered, QueuedAt: m.SentAt, SettledAt: m.ReceivedAt,
-	}, err
+		MessageID: m.MessageID,
+		To:        m.Peer.ID,
+		Type:      m.Type,
+		ThreadID:  m.ThreadID,
+		InReplyTo: m.InReplyTo,
+		Body:      m.Body,
+		State:     core.StateDelivered,
+		QueuedAt:  m.SentAt,
+		SettledAt: m.At,
+	}, nil
 }

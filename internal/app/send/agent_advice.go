@@ -66,7 +66,7 @@ func (s *Sender) howToReach(ctx context.Context, agent string) string {
 func (s *Sender) WriterOf(ctx context.Context, out core.Outgoing) (w store.Writer) {
 	ctx = context.WithoutCancel(ctx)
 	if s.isOwn(out.To) && out.HeldAt == 0 {
-		m, _ := s.Endpoint().FindMessage(ctx, out.MessageID, out.To)
+		m, _ := s.Mailbox().FindReceived(ctx, out.MessageID, out.To)
 		return m.Writer
 	}
 	_ = s.Endpoint().Store().View(ctx, func(tx *store.Tx) (err error) {

@@ -50,9 +50,9 @@ func (l *listener) printNext(ctx context.Context, s *app.Session) (found bool, e
 	}
 	list, err := l.agent.Unannounced(ctx, batch)
 	for _, claimed := range list {
-		switch m, err := s.Endpoint().Message(ctx, claimed.MessageID, claimed.Peer); {
+		switch m, err := s.Mailbox().ReadReceived(ctx, claimed.MessageID, claimed.Peer); {
 		case err == nil:
-			l.on(core.Event{Kind: core.EventMessage, Message: &m})
+			l.on(core.Event{Kind: core.EventMessage, Message: new(m.Received())})
 		case ctx.Err() == nil:
 			l.app.Warn("cannot show the message %s: %v", claimed.MessageID, err)
 		}

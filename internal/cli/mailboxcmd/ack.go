@@ -10,7 +10,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
 // NewAckCmd returns ace ack.
@@ -116,16 +115,17 @@ func runUnack(ctx context.Context, a *command.Invocation, ids []string, o ackOpt
 // mark sets or removes the handled mark of messages.
 func mark(ctx context.Context, a *command.Invocation, s *app.Session, ids []string, from mailbox.Filter, handled bool, set func(ctx context.Context, from, messageID string) error) error {
 	return a.ForEach(ctx, ids, func(id string) error {
-		m, err := s.Endpoint().FindMessage(ctx, userinput.MessageID(id), from.Peer)
-		if err == nil {
-			err = checkAuthor(ctx, s, m, from)
-		}
+		m, err := s.Mailbox().FindReceived(ctx, id, from.Peer)
 		if err != nil {
 			return withIDHint(err)
 		}
-		if err := set(ctx, m.From, m.MessageID); err != nil {
+		if err := checkAuthor(m, from); err != nil {
+			return withIDHint(err)
+		}
+
+		if err := set(ctx, m.Peer.ID, m.MessageID); err != nil {
 			return err
 		}
-		return a.Print(ackResult{m.MessageID, m.PostID, m.From, handled})
+		return a.Print(ackResult{m.MessageID, m.PostID, m.Peer.ID, handled})
 	})
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/feature/agents"
 )
 
 type inboxOptions struct {
@@ -171,14 +170,9 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 	if err != nil {
 		return err
 	}
-	list, err := withHandling(ctx, s, messages)
+	list, err := newInboxList(ctx, a, s, messages...)
 	if err != nil {
 		return err
-	}
-	if byPerson(a) {
-		if err := findSeen(ctx, s, f, list); err != nil {
-			return err
-		}
 	}
 	if len(list) == 0 {
 		sayLastFetched(a, s)
@@ -195,34 +189,37 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 	return markRead(ctx, a, s, list)
 }
 
-// storedFor is stored without the messages of other agents, if the command acts as one.
-func storedFor(ctx context.Context, s *app.Session, f mailbox.Filter, limit int) (own []core.Message, err error) {
+// storedFor returns the newest messages that match f, oldest first. If the command acts as an
+// agent, it leaves out the messages of other agents.
+func storedFor(ctx context.Context, s *app.Session, f mailbox.Filter, limit int) ([]mailbox.Message, error) {
 	agent := s.Agent(ctx)
 	if agent == nil {
-		return stored(ctx, s, f, limit)
+		return news.NewReader(s).Tail(ctx, mailbox.Query{Filter: f, Limit: limit})
 	}
-	all, err := stored(ctx, s, f, 0)
-	for i := len(all) - 1; err == nil && i >= 0 && (limit == 0 || len(own) < limit); i-- {
-		var gets bool
-		if gets, err = agent.Take(ctx, agents.Mail{Peer: all[i].From, MessageID: all[i].MessageID}); gets {
-			own = append(own, all[i])
+
+	all, err := news.NewReader(s).Tail(ctx, mailbox.Query{Filter: f})
+	if err != nil {
+		return nil, err
+	}
+
+	var own []mailbox.Message
+	for _, m := range slices.Backward(all) {
+		gets, err := agent.Take(ctx, mailOf(m))
+		if err != nil {
+			return nil, err
+		}
+		if !gets {
+			continue
+		}
+
+		own = append(own, m)
+		if len(own) == limit {
+			break
 		}
 	}
-	slices.Reverse(own)
-	return own, err
-}
 
-// stored returns the newest received messages that match f, oldest first.
-func stored(ctx context.Context, s *app.Session, f mailbox.Filter, limit int) (messages []core.Message, err error) {
-	if f.Folder == mailbox.All && f.Agent == "" { // the endpoint finds unhandled messages without decrypting the others
-		return s.Endpoint().Inbox(ctx, core.InboxFilter{From: f.Peer, Type: f.Type, ThreadID: f.Thread, Unhandled: f.Unhandled, Since: f.Since, Limit: limit})
-	}
-	err = s.Mailbox().Search(ctx, mailbox.Query{Filter: f, Limit: limit}, func(m mailbox.Message) error {
-		messages = append(messages, m.Received())
-		return nil
-	})
-	slices.Reverse(messages)
-	return messages, err
+	slices.Reverse(own)
+	return own, nil
 }
 
 // follow prints the stored messages and then new ones, until a signal, --timeout or
@@ -249,14 +246,13 @@ func follow(ctx context.Context, a *command.Invocation, s *app.Session, f mailbo
 	err := news.NewReader(s).FollowMessages(ctx, f, o.limit, func(m mailbox.Message) error {
 		// The message is marked even if a signal arrives right after it is printed.
 		ctx := context.WithoutCancel(ctx)
-		if own, err := s.Agent(ctx).Take(ctx, agents.Mail{Peer: m.Peer.ID, MessageID: m.MessageID}); !own {
+		if own, err := s.Agent(ctx).Take(ctx, mailOf(m)); !own {
 			return err
 		}
-		list, err := withHandling(ctx, s, []core.Message{m.Received()})
+		list, err := newInboxList(ctx, a, s, m)
 		if err != nil {
 			return err
 		}
-		list[0].seen = byPerson(a) && !m.Unseen
 		if err := a.Print(list[0]); err != nil || !o.markRead {
 			return err
 		}

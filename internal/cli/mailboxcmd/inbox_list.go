@@ -9,7 +9,9 @@ import (
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/app"
+	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/view"
+	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
@@ -87,8 +89,8 @@ func mayHaveHandler(ctx context.Context, s *app.Session, m agents.Mail) bool {
 	return err != nil
 }
 
-// withHandling adds the handler's attempts to messages.
-func withHandling(ctx context.Context, s *app.Session, messages []core.Message) (inboxList, error) {
+// handlingResults returns the handler's attempts at each unhandled message that has any.
+func handlingResults(ctx context.Context, s *app.Session) (map[agents.Mail]*handlingResult, error) {
 	var attempts []core.Handling
 	err := s.Use(func(e *core.Endpoint) (err error) {
 		attempts, err = e.Handlings(ctx)
@@ -97,23 +99,47 @@ func withHandling(ctx context.Context, s *app.Session, messages []core.Message) 
 	if err != nil {
 		return nil, err
 	}
-	of := map[[2]string]*handlingResult{}
+
+	results := map[agents.Mail]*handlingResult{}
 	for _, h := range attempts {
-		r := newHandlingResult(h)
-		r.CutOff = h.Running && !mayHaveHandler(ctx, s, agents.Mail{Peer: h.From, MessageID: h.MessageID})
-		of[[2]string{h.From, h.MessageID}] = r
+		mail := agents.Mail{Peer: h.From, MessageID: h.MessageID}
+		result := newHandlingResult(h)
+		result.CutOff = h.Running && !mayHaveHandler(ctx, s, mail)
+		results[mail] = result
 	}
+	return results, nil
+}
+
+// newInboxList adds the handler's attempts and the agents to received messages.
+func newInboxList(ctx context.Context, a *command.Invocation, s *app.Session, messages ...mailbox.Message) (inboxList, error) {
+	handling, err := handlingResults(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+
 	mail := make([]agents.Mail, len(messages))
 	for i, m := range messages {
-		mail[i] = agents.Mail{Peer: m.From, MessageID: m.MessageID}
+		mail[i] = mailOf(m)
 	}
 	labels, err := s.Agents().Labels(ctx, mail...)
-	list := inboxList{}
-	for i, m := range messages {
-		l := labels[mail[i]]
-		list = append(list, inboxEntry{view.NewMessageResult(m), of[[2]string{m.From, m.MessageID}], view.OrNull(l.Agent), view.OrNull(l.Author), l, false})
+	if err != nil {
+		return nil, err
 	}
-	return list, err
+
+	forPerson := byPerson(a)
+	list := make(inboxList, len(messages))
+	for i, m := range messages {
+		label := labels[mail[i]]
+		list[i] = inboxEntry{
+			MessageResult: view.NewMessageResult(m.Received()),
+			Handling:      handling[mail[i]],
+			Agent:         view.OrNull(label.Agent),
+			FromAgent:     view.OrNull(label.Author),
+			label:         label,
+			seen:          forPerson && !m.Unseen,
+		}
+	}
+	return list, nil
 }
 
 type inboxList []inboxEntry

@@ -7,7 +7,6 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
-	"github.com/ace-toolkit/ace/internal/feature/agents"
 )
 
 // A command of a named agent that selects messages in bulk leaves out the received messages that
@@ -25,7 +24,7 @@ func markAllHandled(ctx context.Context, s *app.Session, from mailbox.Filter) (i
 	}
 	return len(own), s.Use(func(e *core.Endpoint) error {
 		for _, m := range own {
-			if err := markIfStored(ctx, e, m.From, m.MessageID); err != nil {
+			if err := markIfStored(ctx, e, m.Peer.ID, m.MessageID); err != nil {
 				return err
 			}
 		}
@@ -55,7 +54,7 @@ func ownPart(ctx context.Context, s *app.Session, all mailbox.Selection, q mailb
 	others := map[mailbox.Position]bool{}
 	q.Filter.Received = true
 	err = s.Mailbox().Search(ctx, q, func(m mailbox.Message) error {
-		own, err := agent.Take(ctx, agents.Mail{Peer: m.Peer.ID, MessageID: m.MessageID})
+		own, err := agent.Take(ctx, mailOf(m))
 		others[m.Position] = !own
 		return err
 	})

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -17,7 +16,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
-	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
 // NewReadCmd returns ace read.
@@ -62,9 +60,9 @@ func runRead(ctx context.Context, a *command.Invocation, ids []string, o readOpt
 	}
 	defer s.Close()
 	return a.ForEach(ctx, ids, func(id string) error {
-		m, err := s.Endpoint().Message(ctx, userinput.MessageID(id), from.Peer)
+		m, err := s.Mailbox().ReadReceived(ctx, id, from.Peer)
 		if err == nil {
-			err = checkAuthor(ctx, s, m, from)
+			err = checkAuthor(m, from)
 		}
 		if errors.Is(err, fault.InvalidArgument) && !from.Received {
 			if own, missing := s.Mailbox().Find(ctx, id, from); missing == nil && own.Outgoing {
@@ -74,9 +72,11 @@ func runRead(ctx context.Context, a *command.Invocation, ids []string, o readOpt
 		if err != nil {
 			return apperr.DefaultHint(rooms.Of(s).ExplainMissing(ctx, err, id), "ace search in:all shows the message IDs; --from PEER selects a sender")
 		}
-		var result view.Result = view.NewMessageResult(m)
+
+		shown := view.NewMessageResult(m.Received())
+		var result view.Result = shown
 		if o.raw {
-			result = rawBody{view.NewMessageResult(m)}
+			result = rawBody{shown}
 		}
 		switch err := a.Print(result); {
 		case err != nil:
@@ -86,7 +86,8 @@ func runRead(ctx context.Context, a *command.Invocation, ids []string, o readOpt
 		case !o.markRead:
 			return nil
 		}
-		list, err := withHandling(ctx, s, []core.Message{m})
+
+		list, err := newInboxList(ctx, a, s, m)
 		if err != nil {
 			return err
 		}

@@ -89,7 +89,7 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 		request := send.Request{To: m.Peer.ID, Answers: send.Answered{MessageID: m.MessageID, ThreadID: m.ThreadID}, Body: body, RequestID: o.requestID, Private: o.private}
 		queued := func() {
 			if _, isPost := room.ParsePost(m.Type, m.ThreadID); isPost && o.private {
-				a.Say("only %s sees this reply", termtext.Line(cmp.Or(m.Received().PeerName, view.ShortID(m.Peer.ID))))
+				a.Say("only %s sees this reply", termtext.Line(cmp.Or(m.Peer.Petname, view.ShortID(m.Peer.ID))))
 			}
 			if !o.ack || m.Outgoing {
 				return

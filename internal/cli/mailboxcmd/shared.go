@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -39,12 +38,16 @@ func openWithPeer(ctx context.Context, a *command.Invocation, typed string) (s *
 }
 
 // checkAuthor fails if from names an own agent that has not written a received message.
-func checkAuthor(ctx context.Context, s *app.Session, m core.Message, from mailbox.Filter) error {
-	wrote, err := s.Agents().Wrote(ctx, from.Agent, agents.Mail{Peer: m.From, MessageID: m.MessageID})
-	if err == nil && !wrote {
+func checkAuthor(m mailbox.Message, from mailbox.Filter) error {
+	if from.Agent != "" && from.Agent != m.FromAgent {
 		return fault.New(fault.InvalidArgument, "message %s is not from +%s", m.MessageID, from.Agent)
 	}
-	return err
+	return nil
+}
+
+// mailOf returns the key under which agents know a received message.
+func mailOf(m mailbox.Message) agents.Mail {
+	return agents.Mail{Peer: m.Peer.ID, MessageID: m.MessageID}
 }
 
 // withIDHint adds the next step to the error of looking up a message ID.

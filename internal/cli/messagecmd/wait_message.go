@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
@@ -44,33 +43,39 @@ unhandled, so the next wait finds it again.`,
 	return a.Leaf(c, 0, 0, []any{view.MessageResult{}}, func(ctx context.Context, _ []string) error { return runWaitMessage(ctx, a, o) })
 }
 
-// nextMessage returns the oldest wanted message that is not another agent's. An agent gets
-// a post that wakes nobody only if it waits for that room. author is the own agent that must
-// have written the message, or "".
-func nextMessage(ctx context.Context, s *app.Session, wanted core.InboxFilter, author string) (m core.Message, found bool, err error) {
-	agent := s.Agent(ctx)
-	if agent == nil && author == "" {
-		return s.Endpoint().NextMessage(ctx, wanted)
-	}
-	all, err := s.Endpoint().Inbox(ctx, wanted)
-	for i := 0; err == nil && !found && i < len(all); i++ {
-		m = all[i]
-		mail := agents.Mail{Peer: m.From, MessageID: m.MessageID}
-		if wrote, err := s.Agents().Wrote(ctx, author, mail); err != nil {
+// nextMessage returns the oldest wanted message that ends the caller's wait.
+func nextMessage(ctx context.Context, s *app.Session, wanted mailbox.Filter) (mailbox.Message, bool, error) {
+	q := mailbox.Query{Filter: wanted, OldestFirst: true}
+	for {
+		m, found, err := s.Mailbox().First(ctx, q)
+		if err != nil || !found {
 			return m, false, err
-		} else if !wrote {
-			continue
 		}
-		if m.RoomID != "" && wanted.From != room.Address(m.RoomID) {
-			if silenced, err := s.Agents().Silenced(ctx, []agents.Mail{mail}); err != nil {
-				return m, false, err
-			} else if silenced[mail] {
-				continue
-			}
+
+		taken, err := takeMessage(ctx, s, m, wanted)
+		if err != nil || taken {
+			return m, taken, err
 		}
-		found, err = agent.Take(ctx, mail)
+		q.Behind = m.Arrival
 	}
-	return m, found, err
+}
+
+// takeMessage reports whether a wanted message ends the wait, and claims it for the caller's agent.
+// An agent gets a post that wakes nobody only if it waits for that room.
+func takeMessage(ctx context.Context, s *app.Session, m mailbox.Message, wanted mailbox.Filter) (bool, error) {
+	agent := s.Agent(ctx)
+	if agent == nil && wanted.Agent == "" {
+		return !m.Damaged, nil
+	}
+
+	mail := agents.Mail{Peer: m.Peer.ID, MessageID: m.MessageID}
+	if m.IsPost() && wanted.Peer != room.Address(m.Room.ID) {
+		silenced, err := s.Agents().Silenced(ctx, []agents.Mail{mail})
+		if err != nil || silenced[mail] {
+			return false, err
+		}
+	}
+	return agent.Take(ctx, mail)
 }
 
 func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOptions) error {
@@ -92,21 +97,30 @@ func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOpt
 	for _, warning := range warnings {
 		a.Warn("%s", warning)
 	}
-	wanted := core.InboxFilter{Type: filter.Type, ThreadID: filter.Thread, Unhandled: true, Since: since}
-	author := peers.Of(s).OwnAgent(ctx, o.from)
-	if author != "" {
-		wanted.From = s.ACEID()
+
+	wanted := mailbox.Filter{
+		Folder:    mailbox.All,
+		Agent:     peers.Of(s).OwnAgent(ctx, o.from),
+		Type:      filter.Type,
+		Thread:    filter.Thread,
+		Received:  true,
+		Unhandled: true,
+		Since:     since,
+	}
+	if wanted.Agent != "" {
+		wanted.Peer = s.ACEID()
 	} else if o.from != "" {
-		if wanted.From, err = peers.Of(s).RoomAddress(ctx, o.from); err == nil && wanted.From == "" {
-			wanted.From, err = peers.Of(s).ResolveOther(ctx, o.from)
+		if wanted.Peer, err = peers.Of(s).RoomAddress(ctx, o.from); err == nil && wanted.Peer == "" {
+			wanted.Peer, err = peers.Of(s).ResolveOther(ctx, o.from)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	var m core.Message
+
+	var m mailbox.Message
 	err = s.Await(ctx, func(ctx context.Context) (found bool, err error) {
-		m, found, err = nextMessage(ctx, s, wanted, author)
+		m, found, err = nextMessage(ctx, s, wanted)
 		return found, err
 	})
 	if o.failEmpty && errors.Is(err, apperr.ErrDeadline) {
@@ -115,8 +129,8 @@ func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOpt
 	if err != nil {
 		return whenDeadline(err, "no message arrived; wait longer with --timeout")
 	}
-	if err := a.Print(view.NewMessageResult(m)); err != nil || !o.markRead {
+	if err := a.Print(view.NewMessageResult(m.Received())); err != nil || !o.markRead {
 		return err
 	}
-	return s.Endpoint().MarkHandled(ctx, m.From, m.MessageID)
+	return s.Endpoint().MarkHandled(ctx, m.Peer.ID, m.MessageID)
 }

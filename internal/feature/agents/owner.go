@@ -146,16 +146,6 @@ func (r *Registry) Labels(ctx context.Context, messages ...Mail) (labels map[Mai
 	})
 }
 
-// Wrote reports whether a received message is from the own agent with a name. Any message
-// matches the name "".
-func (r *Registry) Wrote(ctx context.Context, name string, m Mail) (bool, error) {
-	if name == "" {
-		return true, nil
-	}
-	labels, err := r.Labels(ctx, m)
-	return labels[m].Author == name, err
-}
-
 // String describes the label for a person, as in "from +web, waits for +api". It may be "".
 func (l Label) String() string {
 	var parts []string
