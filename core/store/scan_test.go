@@ -71,7 +71,7 @@ var reads = map[string]struct {
 	"LastRejectedWith": {"a front end explains a contact; it stops at the last outcome for the peer", []string{"core/delivery/contact_access.go"}},
 	"CountPending":     {"kept for released programs", nil},
 	"CountOutgoing":    {"the status counts those without an outcome", []string{"core/status.go"}},
-	"SetPrekeyLost":    {"a store without a prekey marks all, when it makes one", []string{"core/delivery/keys.go"}},
+	"SetPrekeyLost":    {"a store without a prekey marks all, when it makes one", []string{"core/internal/peers/prekeys.go"}},
 	"SetDescriptorDue": {"a move to another relay marks all contacts once", []string{"core/internal/presence/move.go"}},
 	"CountAdmitted":    {"the owner plans a move to another relay", []string{"core/internal/presence/move.go"}},
 	"SeenEntries":      {"tests compare them", nil},
@@ -85,7 +85,7 @@ var reads = map[string]struct {
 	"SenderHorizons":   {"in the order of an index, as many as are folded", []string{"core/delivery/receive_duplicates.go"}},
 	"SmallestSeen":     {"the first of an index", []string{"core/delivery/receive_duplicates.go"}},
 	"SeenState":        {"the first of an index, and whether there is a row", []string{"core/delivery/receive_duplicates.go"}},
-	"AddWithheld":      {"maxWithheld bounds them, and it looks only when there may be so many", []string{"core/delivery/owner_policy.go"}},
+	"AddWithheld":      {"maxWithheld bounds them, and it looks only when there may be so many", []string{"core/delivery/receive_rules.go"}},
 	"CountQuarantined": {"the status counts what waits for the owner", []string{"core/status.go"}},
 	"WithheldMessages": {"the owner lists them", []string{"core/quarantine.go"}},
 }
@@ -160,7 +160,7 @@ func TestNoStatementReadsAWholeTable(t *testing.T) {
 // Only who is named calls what reads a whole table.
 func TestCallersOfFullTableScans(t *testing.T) {
 	t.Parallel()
-	for _, dir := range []string{"..", "../delivery", "../../internal/app", "../../internal/cli/command", "../../internal/cli/doctorcmd", "../../internal/cli/identitycmd", "../profile/commerce", "../profile/delegation"} {
+	for _, dir := range []string{"..", "../delivery", "../internal/peers", "../../internal/app", "../../internal/cli/command", "../../internal/cli/doctorcmd", "../../internal/cli/identitycmd", "../profile/commerce", "../profile/delegation"} {
 		for name, file := range filesOf(t, dir) {
 			name := strings.TrimPrefix(filepath.ToSlash(filepath.Join("core/store", name)), "/")
 			ast.Inspect(file, func(n ast.Node) bool {
