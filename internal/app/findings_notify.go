@@ -9,9 +9,19 @@ import (
 	"github.com/ace-toolkit/ace/internal/text/span"
 )
 
-// NotifyFindings reports the outcome of the last post to notify.url, and the lines that have
-// not reached a former address. It needs no keys.
+// NotifyFindings reports an invalid notify.url, the outcome of the last post, and the lines that
+// have not reached a former address. It needs no keys.
 func (a *App) NotifyFindings(id *Identity) (list []core.Finding) {
+	if err := a.Config().Notify.URL.Check(); err != nil {
+		list = append(list, core.Finding{
+			Code:          "notify_url",
+			Severity:      core.SeverityWarning,
+			Message:       fmt.Sprintf("no notices are posted, because notify.url %v", err),
+			Advice:        "correct the address",
+			AdviceCommand: "config edit",
+		})
+	}
+
 	state, now := notify.ReadState(id.StorePath()), a.Now()
 	if address := a.Config().Notify.URL.Reveal(); address != "" {
 		if last := state.Of(address).Outcome; last.Warns(now) || last.At != 0 && last.Reason == "" {

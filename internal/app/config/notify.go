@@ -17,40 +17,48 @@ type notifyConfig struct {
 	URL secretURL `toml:"url"`
 }
 
+// check defers the problem of a bad URL, because mail does not depend on notices. The value
+// stays, so that the URL of an earlier file does not take its place.
 func (n *notifyConfig) check(c checker) {
-	if n.URL = secretURL(userinput.Trim(string(n.URL))); n.URL == "" {
-		return
-	}
-	if _, err := n.URL.parse(); err != nil {
-		c.fail("url", err)
+	n.URL = secretURL(userinput.Trim(string(n.URL)))
+	if err := n.URL.Check(); err != nil {
+		c.report(c.key.Child("url"), err).deferred = true
 	}
 }
 
 // secretURL is a URL of which only the scheme and the host may be shown.
 type secretURL string
 
-// parse returns the http or https URL that s means. People paste a password without escaping it,
-// and the standard reading then takes a part of the credentials for the host. The errors
-// contain no part of s.
+// Check returns an error if s is set and invalid.
+func (s secretURL) Check() error {
+	if s == "" {
+		return nil
+	}
+	_, err := s.parse()
+	return err
+}
+
+// parse returns the http or https URL that s means. A well-formed URL has its standard meaning.
+// Any other may have a password that was pasted without escaping. The error contains no part of s.
 func (s secretURL) parse() (*url.URL, error) {
 	text := userinput.Trim(string(s))
 	standard := parseHTTP(text)
-	// A URL that parses can have @ in its path or query, so the other reading then needs a path.
-	pasted := withPastedPassword(text, `(/.*)`)
-	if pasted == nil && (standard == nil || strings.Contains(standard.Fragment, "@")) {
-		pasted = withPastedPassword(text, `(.*)`)
+
+	// No server gets the fragment, so an @ in it indicates a password that contains #.
+	if standard != nil && !strings.Contains(standard.Fragment, "@") {
+		return standard, nil
 	}
-	switch {
-	case standard == nil && pasted == nil:
+
+	// The query may contain @ too, so a host that is followed by a path comes first.
+	for _, rest := range []string{`(/.*)`, `(.*)`} {
+		if pasted := withPastedPassword(text, rest); pasted != nil {
+			return pasted, nil
+		}
+	}
+	if standard == nil {
 		return nil, errors.New("must be an http or https URL such as https://ntfy.sh/TOPIC")
-	case pasted == nil, standard != nil && standard.Host == pasted.Host:
-		return standard, nil
-	case standard == nil, strings.Contains(standard.Fragment, "@"):
-		return pasted, nil
-	case isQualified(standard) && !isQualified(pasted):
-		return standard, nil
 	}
-	return nil, errors.New("has two possible hosts; in a password, write / as %2F, ? as %3F and @ as %40; after the host, write @ as %40")
+	return standard, nil
 }
 
 // parseHTTP returns nil unless text is an http or https URL.
@@ -85,11 +93,6 @@ func withPastedPassword(text, rest string) *url.URL {
 	return u
 }
 
-// isQualified reports whether the host of u is an address or a full name, unlike most user names.
-func isQualified(u *url.URL) bool {
-	return strings.ContainsAny(u.Hostname(), ".:") || u.Hostname() == "localhost"
-}
-
 // Reveal returns the whole URL, or "" if it is unset or invalid.
 func (s secretURL) Reveal() string {
 	if u, err := s.parse(); err == nil {
@@ -98,10 +101,16 @@ func (s secretURL) Reveal() string {
 	return ""
 }
 
-// String hides the credentials, the path and the query.
+// String hides the credentials, the path and the query. It also hides a host that could be a part
+// of unescaped credentials, as in https://ann:2024/x@ntfy.example/topic.
 func (s secretURL) String() string {
-	if u, err := s.parse(); err == nil {
-		return u.Scheme + "://" + u.Host + "/xxxxx"
+	u, err := s.parse()
+	if err != nil {
+		return ""
 	}
-	return ""
+
+	if pasted := withPastedPassword(string(s), `(/.*)`); pasted != nil && pasted.Host != u.Host {
+		return u.Scheme + "://xxxxx"
+	}
+	return u.Scheme + "://" + u.Host + "/xxxxx"
 }

@@ -28,10 +28,10 @@ func TestNotifyURLWithAPastedPassword(t *testing.T) {
 	}
 	for _, ambiguous := range []string{
 		"https://ann.lee:2024/x@ntfy.example/topic", "https://ann:2024?x@ntfy.example/topic", "https://ann:p@ss/word@ntfy.example/topic",
-		"http://ntfy:8080/hook/me@other.example/x",
+		"http://ntfy:8080/hook/me@other.example/x", "https://ntfy.example:8443/topic?email=ann@team.example&click=https://team.example/held",
 	} {
-		if _, err := secretURL(ambiguous).parse(); err == nil || !strings.Contains(err.Error(), "%2F") {
-			t.Errorf("%s has two readings, and gives %v", ambiguous, err)
+		if u := secretURL(ambiguous); u.Reveal() != ambiguous || !strings.HasSuffix(u.String(), "://xxxxx") {
+			t.Errorf("%s gives %s, shown as %s", ambiguous, u.Reveal(), u)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func (c *checkup) examineConfig(context.Context) {
 	if err == nil {
 		c.examineNames(names)
 	}
-	if len(c.found) == before {
+	if len(c.found) == before && c.Config().Notify.URL.Check() == nil { // examineStatus reports a bad URL
 		c.ok("config", "The configuration is valid.")
 	}
 }
