@@ -134,7 +134,7 @@ func removeNoted(note string) error {
 	if !ok {
 		return nil
 	}
-	text, err := ownerfile.Read(path, keyFileLimit)
+	text, err := ownerfile.ReadAnyMode(path, keyFileLimit)
 	if err != nil || suite.Hex256(text) != digest {
 		return err
 	}

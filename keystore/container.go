@@ -182,7 +182,7 @@ func openContainer(r io.Reader, kind string, passphrase []byte) (*containerReade
 	}
 	c.rest, c.key, err = c.head.cost.decrypt(passphrase, c.head.salt, sealed, authenticated)
 	if errors.Is(err, ErrPassphrase) {
-		err = errors.New("the passphrase is wrong or the backup is damaged")
+		err = wrongBackupPassphrase{}
 	}
 	if err != nil {
 		return nil, fault.Wrap(fault.IdentityUnavailable, err)
@@ -245,3 +245,12 @@ func (c *containerReader) Read(p []byte) (int, error) {
 
 // Close clears the key.
 func (c *containerReader) Close() { clear(c.key) }
+
+// wrongBackupPassphrase is the [ErrPassphrase] of a backup.
+type wrongBackupPassphrase struct{}
+
+func (wrongBackupPassphrase) Error() string {
+	return "the passphrase is wrong or the backup is damaged"
+}
+
+func (wrongBackupPassphrase) Unwrap() error { return ErrPassphrase }

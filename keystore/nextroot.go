@@ -7,6 +7,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/kel"
+	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/suite"
 )
 
@@ -48,12 +49,18 @@ func NextRoot(path string, log *kel.State, passphrase []byte) (*suite.Seed, erro
 	return seeds[0], nil
 }
 
+// readNextRoot accepts any mode, because the file is often on a USB stick.
 func readNextRoot(path string) (*keyFile, error) {
-	k, err := readKeyFile(path, kindNextRoot)
+	text, err := ownerfile.ReadAnyMode(path, keyFileLimit)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fault.Wrap(fault.IdentityUnavailable, err)
 	}
-	return k, err
+	if err != nil {
+		return nil, err
+	}
+	defer clear(text)
+
+	return decodeKeyFile(text, path, kindNextRoot)
 }
 
 // checkNextRoot checks that log commits to seed. Its error distinguishes a key

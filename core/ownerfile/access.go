@@ -2,6 +2,7 @@ package ownerfile
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,6 +11,18 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 )
+
+// ModeError is the cause of a refusal that the user can correct with chmod.
+type ModeError struct {
+	Path string
+
+	mode, private fs.FileMode
+}
+
+// Error names the path, its mode and the correction.
+func (e *ModeError) Error() string {
+	return fmt.Sprintf("%s is open to other users (mode %04o): run chmod %04o %q", e.Path, e.mode, e.private, e.Path)
+}
 
 // CheckDir fails if other users can access dir or another user owns it, unless it
 // is a mounted volume. The error includes a remedy that the user can apply.
@@ -75,13 +88,20 @@ func owner(info fs.FileInfo) (uid, gid int) {
 	return int(st.Uid), int(st.Gid)
 }
 
-// checkFile also accepts pipes, which shells use to pass secrets.
-func (u user) checkFile(info fs.FileInfo, path string) error {
+// checkKind accepts files and pipes, which shells use to pass secrets.
+func (user) checkKind(info fs.FileInfo, path string) error {
 	switch {
 	case info.IsDir():
 		return fault.New(fault.StorageFailed, "%s is a folder, not a file", path)
 	case info.Mode()&fs.ModeDevice != 0:
 		return fault.New(fault.StorageFailed, "%s is a device, not a file", path)
+	}
+	return nil
+}
+
+func (u user) checkFile(info fs.FileInfo, path string) error {
+	if err := u.checkKind(info, path); err != nil {
+		return err
 	}
 	return u.checkPrivate(info, path)
 }
@@ -109,7 +129,7 @@ func (u user) checkSecret(info fs.FileInfo, path string) error {
 
 func (u user) checkPrivate(info fs.FileInfo, path string) error {
 	uid, gid := owner(info)
-	perm, private := info.Mode().Perm(), 0o600
+	perm, private := info.Mode().Perm(), fs.FileMode(0o600)
 	if info.IsDir() {
 		private = 0o700
 	}
@@ -124,7 +144,7 @@ func (u user) checkPrivate(info fs.FileInfo, path string) error {
 		// A chmod would lock out the service that the volume is mounted for.
 		return fault.New(fault.StorageFailed, "%s is a volume of group %d: run ace as the user that it is mounted for", path, gid)
 	case uid == u.uid:
-		return fault.New(fault.StorageFailed, "%s is open to other users (mode %04o): run chmod %04o %q", path, perm, private, path)
+		return fault.Wrap(fault.StorageFailed, &ModeError{Path: path, mode: perm, private: private})
 	case uid == rootUID && info.IsDir() && perm&0o002 != 0:
 		return fault.New(fault.StorageFailed, "all users can write to %s (mode %04o): use a new folder inside it, such as %s", path, perm, filepath.Join(path, "ace"))
 	case uid == rootUID && info.IsDir():

@@ -57,6 +57,16 @@ func MakeDir(dir string) error {
 // Read returns a file's content after checking its owner and mode. It fails if
 // the file is larger than limit bytes.
 func Read(path string, limit int64) ([]byte, error) {
+	return read(path, limit, user.checkSecret)
+}
+
+// ReadAnyMode is like [Read] but accepts any owner and mode. It is for files on removable
+// storage, because FAT and exFAT store neither.
+func ReadAnyMode(path string, limit int64) ([]byte, error) {
+	return read(path, limit, user.checkKind)
+}
+
+func read(path string, limit int64, check rule) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)
@@ -66,7 +76,7 @@ func Read(path string, limit int64) ([]byte, error) {
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)
 	}
-	if err := currentUser().checkSecret(info, path); err != nil {
+	if err := check(currentUser(), info, path); err != nil {
 		return nil, err
 	}
 	data := bytes.NewBuffer(make([]byte, 0, max(0, min(info.Size(), limit))+bytes.MinRead))

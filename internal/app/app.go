@@ -72,7 +72,8 @@ type App struct {
 
 	given givenKeys
 
-	proxyWarned atomic.Bool // an invalid proxy variable was reported
+	proxyWarned       atomic.Bool // an invalid proxy variable was reported
+	usedEnvPassphrase atomic.Bool // the last passphrase came from ACE_PASSPHRASE, which is unset by now
 }
 
 // New returns an App that has read the configuration files.

@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/config"
+	"github.com/ace-toolkit/ace/keystore"
 )
 
 // Passphrase returns the passphrase that the options, the environment or the
@@ -20,9 +21,11 @@ func (a *App) Passphrase(ctx context.Context, identity string) ([]byte, error) {
 	if pass, ok := a.Options.Process.Getenv("ACE_PASSPHRASE"); ok {
 		a.Options.Process.Unsetenv("ACE_PASSPHRASE")
 		if pass != "" {
+			a.usedEnvPassphrase.Store(true)
 			return []byte(pass), nil
 		}
 	}
+	a.usedEnvPassphrase.Store(false)
 	return a.ConfiguredSource(identity).Read(ctx, a.Options.Process)
 }
 
@@ -41,14 +44,51 @@ func (a *App) ConfiguredSource(identity string) config.PassphraseSource {
 	return s
 }
 
-// UnlockPassphrase returns the passphrase of an encrypted identity. It asks the
-// user if no source is configured.
-func (a *App) UnlockPassphrase(ctx context.Context, identity string) ([]byte, error) {
-	pass, err := a.Passphrase(ctx, identity)
-	if err != nil || pass != nil {
-		return pass, err
+// PassphraseAttempts is how often a person can type a passphrase before the command fails.
+const PassphraseAttempts = 3
+
+// RetryMistyped returns the first passphrase from ask that open accepts. It asks again after
+// [keystore.ErrPassphrase], unless the answer was empty.
+func (a *App) RetryMistyped(ask func() ([]byte, error), open func(pass []byte) error) ([]byte, error) {
+	for attempt := 1; ; attempt++ {
+		pass, err := ask()
+		if err != nil {
+			return nil, err
+		}
+		err = open(pass)
+		if err == nil {
+			return pass, nil
+		}
+		clear(pass)
+
+		mistyped := len(pass) > 0 && errors.Is(err, keystore.ErrPassphrase)
+		if !mistyped || a.ui.Mistyped == nil || attempt == PassphraseAttempts {
+			return nil, err
+		}
+		a.ui.Mistyped()
 	}
-	return a.askPassphrase(ctx, identity)
+}
+
+// unlockTyped opens the agent key with a passphrase from the prompt.
+func (a *App) unlockTyped(id *Identity, typed []byte) (*keystore.Unlocked, error) {
+	keys, err := id.Store.Unlock(typed, a.Now())
+	if errors.Is(err, keystore.ErrPassphrase) {
+		err = apperr.SetHint(err, "%s", a.PassphraseAdvice(id.Name)) // no source is the cause
+	}
+	return keys, a.WrongPassphrase(id, err, typed)
+}
+
+// AskCheckedPassphrase asks for the passphrase of an encrypted identity until it fits the keys.
+func (a *App) AskCheckedPassphrase(ctx context.Context, id *Identity) ([]byte, error) {
+	ask := func() ([]byte, error) { return a.askPassphrase(ctx, id.Name) }
+	return a.RetryMistyped(ask, func(typed []byte) error {
+		keys, err := a.unlockTyped(id, typed)
+		if err != nil {
+			return err
+		}
+		keys.Destroy()
+		return nil
+	})
 }
 
 func (a *App) askPassphrase(ctx context.Context, identity string) ([]byte, error) {
@@ -58,13 +98,19 @@ func (a *App) askPassphrase(ctx context.Context, identity string) ([]byte, error
 	return a.ui.Passphrase(ctx, identity)
 }
 
-// PassphraseIfEncrypted returns an identity's passphrase, or nil if its keys have none.
+// PassphraseIfEncrypted returns an identity's passphrase, or nil if its keys have none. It asks
+// the user if no source is configured.
 func (a *App) PassphraseIfEncrypted(ctx context.Context, id *Identity) ([]byte, error) {
 	encrypted, err := id.Store.Encrypted()
 	if err != nil || !encrypted {
 		return nil, err
 	}
-	return a.UnlockPassphrase(ctx, id.Name)
+
+	pass, err := a.Passphrase(ctx, id.Name)
+	if err != nil || pass != nil {
+		return pass, err
+	}
+	return a.AskCheckedPassphrase(ctx, id)
 }
 
 // NeedsPassphrase returns the error for an encrypted identity whose passphrase has
@@ -94,10 +140,35 @@ func (a *App) WrongPassphrase(id *Identity, err error, pass []byte) error {
 	if a.KeyringEntry(id.Name) != "" && !a.Options.Passphrase.Given() {
 		return apperr.DefaultHint(err, "if the keyring's passphrase is outdated, replace it: ace identity passphrase %s --keyring --passphrase-file FILE", id.Name)
 	}
-	if a.usesSharedSource(id.Name) {
-		return apperr.DefaultHint(err, "the configured source is shared by all identities; give %s its own: %s", id.Name, a.CommandLine(id.Name, "config set passphrase.file FILE"))
+
+	advice := a.PassphraseAdvice(id.Name)
+	if a.usesSharedSource(id.Name) && !a.usedEnvPassphrase.Load() {
+		advice = "the configured source is shared by all identities; give " + id.Name + " its own: " + a.CommandLine(id.Name, "config set passphrase.file FILE")
 	}
-	return apperr.DefaultHint(err, "%s", a.PassphraseAdvice(id.Name))
+	if source := a.implicitSource(id.Name); source != "" && errors.Is(err, keystore.ErrPassphrase) {
+		advice = "the passphrase came from " + source + "; " + advice
+	}
+	return apperr.DefaultHint(err, "%s", advice)
+}
+
+// implicitSource names the source of an identity's passphrase if the command line does not show it.
+// Otherwise it returns "".
+func (a *App) implicitSource(identity string) string {
+	given := a.Options.Passphrase
+	configured := a.ConfiguredSource(identity)
+	switch {
+	case given.File != "" && given.File == a.Options.Process.Env("ACE_PASSPHRASE_FILE"):
+		return given.File + ", which ACE_PASSPHRASE_FILE names"
+	case given.Given():
+		return ""
+	case a.usedEnvPassphrase.Load():
+		return "ACE_PASSPHRASE"
+	case configured.File != "":
+		return configured.File + ", which the setting passphrase.file names"
+	case len(configured.Command) > 0:
+		return "the setting passphrase.command"
+	}
+	return ""
 }
 
 // PassphraseAdvice returns the next step after a wrong passphrase.

@@ -12,6 +12,9 @@ import (
 type UI struct {
 	// Passphrase asks for the passphrase of an identity that has no other source.
 	Passphrase func(ctx context.Context, identity string) ([]byte, error)
+	// Mistyped is called before a wrong passphrase is asked for again. Without it, the first
+	// wrong passphrase is an error.
+	Mistyped func()
 	// OfferUnlock is called before Passphrase if the given command line would make later
 	// prompts unnecessary.
 	OfferUnlock func(commandLine string)

@@ -48,19 +48,22 @@ func (a *App) openAgentKey(ctx context.Context, id *Identity, ask func(context.C
 		}
 		refused = err
 	}
-	typed, err := ask(ctx, id.Name)
+
+	var keys *keystore.Unlocked
+	prompt := func() ([]byte, error) {
+		typed, err := ask(ctx, id.Name)
+		ask = a.askPassphrase // only the first prompt offers ace unlock
+		return typed, err
+	}
+	typed, err := a.RetryMistyped(prompt, func(typed []byte) (err error) {
+		keys, err = a.unlockTyped(id, typed)
+		return err
+	})
+	clear(typed)
 	if refused != nil && errors.As(err, new(noSourceError)) {
 		return nil, a.WrongPassphrase(id, refused, pass)
 	}
-	if err != nil {
-		return nil, err
-	}
-	defer clear(typed)
-	keys, err := id.Store.Unlock(typed, a.Now())
-	if errors.Is(err, keystore.ErrPassphrase) {
-		err = apperr.SetHint(err, "%s", a.PassphraseAdvice(id.Name)) // the source is not the cause
-	}
-	return keys, a.WrongPassphrase(id, err, typed)
+	return keys, err
 }
 
 // UnlockWouldHelp reports whether commands prompt for the identity's passphrase, and

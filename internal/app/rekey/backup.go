@@ -8,7 +8,9 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -37,6 +39,36 @@ func CheckCopy(ctx context.Context, c *keystore.BackupContents, path string) (*s
 	}
 	held, err := store.CheckSnapshot(ctx, path, c.ACEID)
 	return &held, err
+}
+
+// WarnIfUnrestorable warns of an intact backup that [RestoreBackup] would refuse on a new machine.
+// It uses only what this machine knows.
+func WarnIfUnrestorable(a *app.App, c *keystore.BackupContents) {
+	settings, err := config.ParseSettings(config.SettingsFile, c.Settings())
+	if err != nil {
+		a.Warn("this release cannot restore the backup, because it cannot read its settings: %v; update ace", err)
+	}
+
+	id := findByID(a, c.ACEID)
+	if id == nil {
+		a.Say("this machine does not have the identity, so ace cannot tell whether its keys have changed since the backup; if they have, a restore is refused")
+		return
+	}
+	log, err := id.Store.Log(a.Now())
+	if err != nil {
+		a.Warn("cannot compare the backup with the current keys: %v", err)
+		return
+	}
+	if log.Seq() <= c.Seq && c.Log().Events()[log.Seq()].Hash == log.LastHash() {
+		return
+	}
+
+	effect := "is refused once the relay has the new keys"
+	if settings.Relay == "" {
+		effect = "would bring back the replaced keys"
+	}
+	a.Warn("the keys have changed since this backup, so a restore on another machine %s; create a new backup: %s",
+		effect, a.CommandLine(id.Name, "identity backup create -o FILE --include store"))
 }
 
 // WithBackupHint adds a hint to the error for a wrong backup passphrase.

@@ -3,12 +3,14 @@ package command
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/pairing"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/internal/app"
@@ -54,7 +56,13 @@ func NewInvocation(o IO) *Invocation {
 		OnOpen:       a.opened,
 		OnClose:      a.takeFailures,
 		Background:   a.announceToOwner,
-	}, app.UI{Passphrase: a.promptPassphrase, OfferUnlock: a.offerUnlock, Confirm: a.promptUnusual, Notify: a.printNotice})
+	}, app.UI{
+		Passphrase:  a.promptPassphrase,
+		Mistyped:    func() { fmt.Fprintln(a.IO.Err, "That did not work. Try again, or press Enter to give up.") },
+		OfferUnlock: a.offerUnlock,
+		Confirm:     a.promptUnusual,
+		Notify:      a.printNotice,
+	})
 	return a
 }
 
@@ -118,8 +126,18 @@ func (a *Invocation) printError(err error) {
 	}
 }
 
+// IsLooseData reports whether err is about a path in the data folder that is open to other users.
+func (a *Invocation) IsLooseData(err error) bool {
+	loose, ok := errors.AsType[*ownerfile.ModeError](err)
+	return ok && ownerfile.Contains(a.DataDir(), loose.Path)
+}
+
 // report describes an error of the running command.
 func (a *Invocation) report(err error) apperr.Report {
+	if a.IsLooseData(err) {
+		err = apperr.SetHint(err, "to correct all permissions in the data folder, run %s", a.CommandLine(a.Options.Identity, "doctor --fix"))
+	}
+
 	r := apperr.NewReport(err, a.Options.Command)
 	r.Message, r.Hint = a.hideSecrets(r.Message), a.hideSecrets(r.Hint)
 	return r

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/internal/app/view"
@@ -96,20 +97,29 @@ func (a *Invocation) AskNewPassphrase(ctx context.Context, what string) ([]byte,
 
 // AskPassphraseTwice is [Invocation.AskNewPassphrase] with the caller's own question.
 func (a *Invocation) AskPassphraseTwice(ctx context.Context, question string) ([]byte, error) {
-	first, err := a.AskPassphrase(ctx, question)
-	if err != nil || len(first) == 0 {
-		return nil, err
-	}
-	second, err := a.AskPassphrase(ctx, "Repeat the passphrase")
-	if err != nil {
-		return nil, err
-	}
-	defer clear(second)
-	if !bytes.Equal(first, second) {
+	for attempt := 1; ; attempt++ {
+		first, err := a.AskPassphrase(ctx, question)
+		if err != nil || len(first) == 0 {
+			return nil, err
+		}
+		second, err := a.AskPassphrase(ctx, "Repeat the passphrase")
+		if err != nil {
+			clear(first)
+			return nil, err
+		}
+
+		same := bytes.Equal(first, second)
+		clear(second)
+		if same {
+			return first, nil
+		}
 		clear(first)
-		return nil, Declined("the two passphrases differ", "nothing was changed; run the command again")
+
+		if attempt == app.PassphraseAttempts {
+			return nil, Declined("the two passphrases differ", "nothing was changed; run the command again")
+		}
+		fmt.Fprintln(a.IO.Err, "The two entries differ. Try again.")
 	}
-	return first, nil
 }
 
 // Declined returns the error for a prompt that was refused or not answered.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -71,6 +72,7 @@ type finding struct {
 	Advice   *string `json:"advice"`
 
 	apply func() error // what --fix does; nil if the fix is not safe to automate
+	loose bool         // a path in the data folder is open to other users
 }
 
 // appliedFix is a fix that --fix has applied.
@@ -107,6 +109,7 @@ func runDoctor(ctx context.Context, a *command.Invocation, o doctorOptions) erro
 			return err
 		}
 	}
+	c.mergeLoose()
 	c.putClockFirst()
 	c.excusePastClock()
 	answer := c.answer()
@@ -291,6 +294,10 @@ func (c *checkup) examineIdentity(context.Context) {
 	id, err := c.FindIdentity(c.name)
 	if err == nil {
 		c.log, err = id.Store.Log(c.now)
+	}
+	if c.IsLooseData(err) && slices.ContainsFunc(c.found, func(f *finding) bool { return f.loose }) {
+		c.add(severityNotice, "identity", "The identity was not checked.").advise("correct the permissions first")
+		return
 	}
 	if err != nil {
 		f := c.failed(severityProblem, "identity", err)

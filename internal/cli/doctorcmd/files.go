@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -72,6 +73,8 @@ func (c *checkup) examineFile(path string, info fs.FileInfo) (closed bool) {
 	switch {
 	case mode&fs.ModeSymlink != 0:
 		c.examineLink(path)
+	case mode.IsRegular() && info.Name() == ".DS_Store":
+		// The Finder of macOS keeps the view settings of a folder in it.
 	case mode.Type() == fs.ModeSocket:
 		// A relay, a node or a server listens on it, or replaces it at its next start.
 	case !mode.IsRegular() && !mode.IsDir():
@@ -85,11 +88,34 @@ func (c *checkup) examineFile(path string, info fs.FileInfo) (closed bool) {
 		c.add(severityProblem, "file_owner", "%s belongs to user %d, not to you.", path, uid).
 			command("chown " + strconv.Itoa(os.Geteuid()) + " " + view.ShellQuote(path)).advise("only root can run this; ask an administrator if necessary")
 	case mode.Perm()&0o077 != 0 && refused != nil:
-		c.add(severityProblem, "file_mode", "%s is open to other users (mode %04o).", path, mode.Perm()).mode(path, want)
+		f := c.add(severityProblem, "file_mode", "%s is open to other users (mode %04o).", path, mode.Perm())
+		f.mode(path, want)
+		f.loose = true
 	case mode.Perm()&want != want:
 		c.add(severityProblem, "file_mode", "You cannot read or write %s (mode %04o).", path, mode.Perm()).mode(path, want)
 	}
 	return mode.IsDir() && mode.Perm()&0o500 != 0o500
+}
+
+// mergeLoose reports all paths that are open to other users in one finding, because a careless
+// copy opens every file. After --fix, each path that remains keeps its own finding.
+func (c *checkup) mergeLoose() {
+	i := slices.IndexFunc(c.found, func(f *finding) bool { return f.loose })
+	if i < 0 || c.o.fix {
+		return
+	}
+
+	first := c.found[i]
+	before := len(c.found)
+	c.found = slices.DeleteFunc(c.found, func(f *finding) bool { return f.loose && f != first })
+	others := before - len(c.found)
+	if others == 0 {
+		first.advise("run that command, or %s", c.ace("doctor --fix"))
+		return
+	}
+
+	first.Message += fmt.Sprintf(" The same applies to %s in the data folder.", view.Count(others, "other path"))
+	first.command(c.ace("doctor --fix"))
 }
 
 func ownerOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }

@@ -74,7 +74,7 @@ func (c *checkup) readPassphrase(ctx context.Context, source config.PassphraseSo
 	}
 	pass, err := c.Invocation.Passphrase(ctx, c.name)
 	if err == nil && pass == nil && c.Interactive() {
-		pass, err = c.AskPassphrase(ctx, "Passphrase of "+view.Identity(c.name))
+		pass, err = c.AskCheckedPassphrase(ctx, c.id)
 	}
 	switch {
 	case err != nil:

@@ -3,6 +3,8 @@ package identitycmd
 import (
 	"context"
 	"errors"
+	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -83,6 +85,9 @@ func newBackupVerifyCmd(a *command.Invocation) *cobra.Command {
 		Short: "Check a backup without restoring it",
 		Long: `Decrypt a backup and check all of its content. If the keys inside have a
 passphrase, pass --passphrase-file, -fd or -command to check them too.
+
+A restore is refused if the keys have changed since the backup. The command
+warns of that if this machine has the newer keys.
 
 The command changes nothing and does not use the network. It temporarily unpacks
 the store into the ace data folder.`,
@@ -181,7 +186,7 @@ func runBackupCreate(ctx context.Context, a *command.Invocation, args []string, 
 		return err
 	}
 	defer clear(pass)
-	sealing, err := backupPassphrase(ctx, a, o.pass, true)
+	sealing, err := backupPassphrase(ctx, a, o.pass, func() ([]byte, error) { return a.AskPassphraseTwice(ctx, "Passphrase for the backup") })
 	if err != nil {
 		return err
 	}
@@ -240,22 +245,34 @@ func snapshot(ctx context.Context, a *command.Invocation, id *app.Identity, pass
 	return path, &c, err
 }
 
-// backupPassphrase returns the passphrase of a backup, which is never empty.
-func backupPassphrase(ctx context.Context, a *command.Invocation, s config.PassphraseSource, fresh bool) (pass []byte, err error) {
-	switch {
-	case s.Given():
+// backupPassphrase returns the passphrase of a backup, which is never empty. It calls ask if there
+// is no source.
+func backupPassphrase(ctx context.Context, a *command.Invocation, s config.PassphraseSource, ask func() ([]byte, error)) ([]byte, error) {
+	if s.Given() {
 		return s.Read(ctx, a.Options.Process)
-	case !a.CanAskPassphrase():
-		return nil, command.Declined("the backup's passphrase is required", "use --backup-passphrase-file, --backup-passphrase-fd or --backup-passphrase-command")
-	case fresh:
-		pass, err = a.AskPassphraseTwice(ctx, "Passphrase for the backup")
-	default:
-		pass, err = a.AskPassphrase(ctx, "Passphrase of the backup")
 	}
+	if !a.CanAskPassphrase() {
+		return nil, command.Declined("the backup's passphrase is required", "use --backup-passphrase-file, --backup-passphrase-fd or --backup-passphrase-command")
+	}
+
+	pass, err := ask()
 	if err == nil && len(pass) == 0 {
 		err = command.Declined("a backup must have a passphrase", "run the command again and type one")
 	}
 	return pass, err
+}
+
+// passphraseToOpen is backupPassphrase for an existing backup. It keeps the offset of f.
+func passphraseToOpen(ctx context.Context, a *command.Invocation, s config.PassphraseSource, f *os.File) ([]byte, error) {
+	ask := func() ([]byte, error) { return a.AskPassphrase(ctx, "Passphrase of the backup") }
+	check := func(pass []byte) error {
+		_, err := keystore.PeekBackup(io.NewSectionReader(f, 0, math.MaxInt64), pass)
+		if len(pass) > 0 && errors.Is(err, keystore.ErrPassphrase) {
+			return rekey.WithBackupHint(err)
+		}
+		return nil // a pipe cannot be read twice, and the caller finds any other fault
+	}
+	return backupPassphrase(ctx, a, s, func() ([]byte, error) { return a.RetryMistyped(ask, check) })
 }
 
 func runBackupVerify(ctx context.Context, a *command.Invocation, file string, source config.PassphraseSource) error {
@@ -265,7 +282,8 @@ func runBackupVerify(ctx context.Context, a *command.Invocation, file string, so
 		return err
 	}
 	defer f.Close()
-	opening, err := backupPassphrase(ctx, a, source, false)
+	warnIfExposed(a, "backup", f.Name())
+	opening, err := passphraseToOpen(ctx, a, source, f)
 	if err != nil {
 		return err
 	}
@@ -293,10 +311,11 @@ func runBackupVerify(ctx context.Context, a *command.Invocation, file string, so
 	if err != nil {
 		return err
 	}
+	rekey.WarnIfUnrestorable(a.App, c)
 	return a.Print(newBackupResult(f.Name(), c, keys, held).withHint(a))
 }
 
-// openBackup opens a backup. Its mode is not checked, because it is encrypted.
+// openBackup opens a backup. It accepts any mode, because the backup is encrypted.
 func openBackup(a *command.Invocation, typed string) (*os.File, error) {
 	path, err := a.Path(typed)
 	if err != nil {

@@ -59,6 +59,16 @@ const recoveryKeyPurpose = `The recovery key gets your identity back if this mac
 stolen. You do not need it for daily use, so keep it elsewhere, such as on a USB
 stick. Press Enter to save it here for now.`
 
+// warnIfExposed warns of a recovery key or backup whose owner or mode the keystore would refuse.
+func warnIfExposed(a *command.Invocation, what, path string) {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() || ownerfile.CheckRead(path) == nil {
+		return
+	}
+	a.Warn("other users of this machine may be able to read the %s %s (mode %04o); "+
+		"if it is on a USB stick, unplug that afterwards, and otherwise make it your own file with mode 0600", what, path, info.Mode().Perm())
+}
+
 // nextRootFile validates the path for a new next root; "" selects byDefault. It records
 // the default path in s, and clears the record for a path that the user chose.
 func nextRootFile(a *command.Invocation, flag, path, byDefault string, s *config.Settings) (string, error) {

@@ -39,7 +39,7 @@ func nextRootInfo(ctx context.Context, path string) (aceID string, encrypted boo
 	if errors.Is(err, fault.IdentityUnavailable) {
 		return "", false, apperr.SetHint(err, "pass the path of your recovery key with --next-root")
 	}
-	return aceID, encrypted, apperr.SetHint(err, "--next-root needs a complete copy of the newest recovery key file, readable only by you")
+	return aceID, encrypted, apperr.SetHint(err, "--next-root needs a complete copy of the newest recovery key file")
 }
 
 // startAgain is the advice for a user who cannot open the recovery key.
@@ -54,13 +54,15 @@ func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.St
 	if err != nil {
 		return nil, err
 	}
+	warnIfExposed(a, "recovery key", n.file)
+
 	o := &openedNextRoot{}
 	switch {
 	case !encrypted:
 	case n.pass.Given():
 		o.pass, err = n.pass.Read(ctx, a.Options.Process)
 	case a.Interactive():
-		o.pass, err = a.AskPassphrase(ctx, "Passphrase of the recovery key")
+		o.pass, err = askNextRootPassphrase(ctx, a, "Passphrase of the recovery key", n.file, log)
 	default:
 		o.pass = pass
 	}
@@ -71,6 +73,19 @@ func (n *nextRoots) open(ctx context.Context, a *command.Invocation, log *kel.St
 		return nil, apperr.DefaultHint(err, "use the newest recovery key, and pass its passphrase with --next-root-passphrase-file, -fd or -command; %s", startAgain)
 	}
 	return o, apperr.DefaultHint(err, "pass the newest recovery key of this identity with --next-root")
+}
+
+// askNextRootPassphrase asks until the passphrase opens the next root in file.
+func askNextRootPassphrase(ctx context.Context, a *command.Invocation, question, file string, log *kel.State) ([]byte, error) {
+	ask := func() ([]byte, error) { return a.AskPassphrase(ctx, question) }
+	return a.RetryMistyped(ask, func(pass []byte) error {
+		seed, err := readNextRoot(ctx, file, log, pass)
+		if err != nil {
+			return apperr.DefaultHint(err, "use the newest recovery key and its passphrase; %s", startAgain)
+		}
+		seed.Destroy()
+		return nil
+	})
 }
 
 // path chooses the file for the new next root, as nextRootPath does for the first.

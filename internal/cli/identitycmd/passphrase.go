@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/audit"
+	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
@@ -105,7 +106,7 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 		return err
 	}
 	defer clear(old)
-	next, err := passphraseOfNextRoot(ctx, a, o, old)
+	next, err := passphraseOfNextRoot(ctx, a, o, log, old)
 	if err != nil {
 		return err
 	}
@@ -116,6 +117,7 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 			return apperr.DefaultHint(err, "use the newest recovery key, and pass its passphrase with --next-root-passphrase-file, -fd or -command")
 		}
 		seed.Destroy()
+		warnIfExposed(a, "recovery key", o.nextRoot)
 	}
 	fresh, err := freshPassphrase(ctx, a, id.Name, o, old)
 	if err != nil {
@@ -145,6 +147,9 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 	if fresh == nil {
 		a.Warn("no passphrase: only file permissions protect the keys of %s", view.Identity(id.Name))
 	}
+	if file := a.ConfiguredSource(id.Name).File; file != "" && file != o.fresh.File && fresh != nil {
+		a.Warn("the setting passphrase.file names %s, which ace has not changed; make sure that it holds the new passphrase", file)
+	}
 	if _, runs, _ := ownerfile.Held(id.StorePath() + app.ReceiveLock); runs && fresh != nil && !o.keyring {
 		a.Warn("a listener is running for %s; restart it with the new passphrase before the signing key changes", view.Identity(id.Name))
 	}
@@ -153,14 +158,14 @@ func runIdentityPassphrase(ctx context.Context, a *command.Invocation, args []st
 
 // passphraseOfNextRoot returns the next root's current passphrase, which defaults to
 // the identity's.
-func passphraseOfNextRoot(ctx context.Context, a *command.Invocation, o passphraseOptions, old []byte) ([]byte, error) {
+func passphraseOfNextRoot(ctx context.Context, a *command.Invocation, o passphraseOptions, log *kel.State, old []byte) ([]byte, error) {
 	switch {
 	case o.nextPass.Given() && o.nextRoot == "":
 		return nil, apperr.Usagef("--next-root-passphrase-file, -fd and -command need --next-root FILE")
 	case o.nextPass.Given():
 		return o.nextPass.Read(ctx, a.Options.Process)
 	case o.nextRoot != "" && a.Interactive():
-		pass, err := a.AskPassphrase(ctx, "Current passphrase of the recovery key (empty for none)")
+		pass, err := askNextRootPassphrase(ctx, a, "Current passphrase of the recovery key (empty for none)", o.nextRoot, log)
 		if len(pass) == 0 {
 			pass = nil
 		}

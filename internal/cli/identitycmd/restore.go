@@ -141,7 +141,8 @@ func runBackupRestore(ctx context.Context, a *command.Invocation, file string, o
 		return err
 	}
 	defer f.Close()
-	pass, err := backupPassphrase(ctx, a, o.pass, false)
+	warnIfExposed(a, "backup", f.Name())
+	pass, err := passphraseToOpen(ctx, a, o.pass, f)
 	if err != nil {
 		return err
 	}
