@@ -40,7 +40,7 @@ var folders = []folder{
 	{"internal/sys/...", slices.Concat(helpers, []string{"core/suite"})},
 	{"internal/proto/...", slices.Concat(helpers, protocol, []string{"internal/proto/..."})},
 	{"internal/mesh/...", slices.Concat(helpers, protocol, []string{"internal/mesh/...", "core/ownerfile", "core/sqlconn"})},
-	{"internal/feature", slices.Concat(protocol, []string{"core/store"})},
+	{"internal/feature", slices.Concat(protocol, []string{"core/store", "internal/text/advice"})},
 	{"internal/feature/...", slices.Concat(library, []string{"internal/feature/..."})},
 	{"internal/app/...", shared},
 	{"internal/tui/...", slices.Concat(shared, []string{"internal/tui/..."})},

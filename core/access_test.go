@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/proto/access"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 )
 
 func TestObstacleRefusesBothDirections(t *testing.T) {
@@ -19,7 +20,7 @@ func TestObstacleRefusesBothDirections(t *testing.T) {
 	var closed atomic.Bool
 	obstacle := func(*feature.Tx, feature.Passage) (o feature.Obstacle, err error) {
 		if closed.Load() {
-			o = feature.Obstacle{Reason: "shop_closed", Advice: "open the shop", Refuses: true}
+			o = feature.Obstacle{Reason: "shop_closed", Advice: advice.New("open the shop"), Refuses: true}
 		}
 		return o, nil
 	}
@@ -40,7 +41,7 @@ func TestObstacleRefusesBothDirections(t *testing.T) {
 	closed.Store(true)
 	wantOutcome(core.StateRejected, "not_permitted")
 	_, err := bob.Enqueue(t.Context(), core.OutMessage{To: alice.ACEID(), Body: profile.TextBody("hello")})
-	if refusal, ok := errors.AsType[*access.Refusal](err); !ok || !errors.Is(err, fault.NotPermitted) || refusal.Advice("", "") != "open the shop" {
+	if refusal, ok := errors.AsType[*access.Refusal](err); !ok || !errors.Is(err, fault.NotPermitted) || refusal.Advice("", "").String() != "open the shop" {
 		t.Errorf("Enqueue: %v", err)
 	}
 	y, err := bob.Why(t.Context(), alice.ACEID(), core.WhyOptions{Offline: true})

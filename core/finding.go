@@ -3,7 +3,7 @@ package core
 import (
 	"github.com/ace-toolkit/ace/core/internal/diagnosis"
 	"github.com/ace-toolkit/ace/core/kel"
-	"github.com/ace-toolkit/ace/internal/proto/access"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 )
 
 // Finding is the result of one check of [Endpoint.Status]. Its texts are for people, and
@@ -18,6 +18,8 @@ type Finding struct {
 	// AdviceCommand, if not "", holds the arguments of an ace command that completes Advice.
 	AdviceCommand string
 	Err           error // the failure that caused it, or nil
+
+	steps *advice.Advice // Advice as data, or nil
 }
 
 // Values of Finding.Severity, from the best to the worst.
@@ -37,17 +39,31 @@ func (f Finding) Warns() bool {
 // Text returns the message and the remedies as one line. ace is how a command line starts,
 // such as "ace" or "ace --as bob".
 func (f Finding) Text(ace string) string {
+	return f.TextFor(advice.Reader{Command: func(args string) string { return ace + " " + args }})
+}
+
+// TextFor is [Finding.Text] for ace's own front ends. r.Command must be set.
+func (f Finding) TextFor(r advice.Reader) string {
 	text := f.Message
 	if f.Command != "" {
-		text += ": run " + ace + " " + f.Command
+		text += ": run " + r.Command(f.Command)
 	}
-	if f.Advice != "" {
-		text += "; " + access.WithCommand(f.Advice, func(args string) string { return ace + " " + args })
-	}
-	if f.AdviceCommand != "" {
-		text += ": " + ace + " " + f.AdviceCommand
+	if next := f.AdviceFor(r); next != "" {
+		text += "; " + next
 	}
 	return text
+}
+
+// AdviceFor is for ace's own front ends. It returns the advice with its commands, or "".
+// r.Command must be set.
+func (f Finding) AdviceFor(r advice.Reader) string {
+	switch {
+	case f.steps != nil:
+		return r.Render(*f.steps)
+	case f.AdviceCommand != "":
+		return f.Advice + ": " + r.Command(f.AdviceCommand)
+	}
+	return f.Advice
 }
 
 // KeyFindings returns those findings of [Endpoint.Status] that need only an identity's key
@@ -65,5 +81,6 @@ func publicFinding(f *diagnosis.Finding) Finding {
 	return Finding{
 		Code: f.Code, Severity: f.Severity, Peer: f.Peer, Message: f.Message,
 		Command: f.Command, Advice: f.Advice, AdviceCommand: f.AdviceCommand, Err: f.Err,
+		steps: f.Steps,
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 )
 
 // maxPeerWarnings limits the warnings about single peers in a status.
@@ -83,12 +84,15 @@ func (s *Session) warnings(findings []core.Finding) (list []string) {
 }
 
 // FindingText returns a finding as one line. Its commands act as this identity.
-func (s *Session) FindingText(f core.Finding) string {
-	name := s.Identity().Name
-	if chosen, _ := s.app.IdentityName(); chosen == name && s.app.Options.Identity == "" {
-		return f.Text("ace") // it is the default
+func (s *Session) FindingText(f core.Finding) string { return f.TextFor(s.Reader()) }
+
+// Reader returns the reader of this session's advice.
+func (s *Session) Reader() advice.Reader {
+	reader := advice.Reader{Command: s.Command}
+	if s.IsAutomatic() {
+		reader.Role = advice.Agent
 	}
-	return f.Text("ace --as " + view.ShellQuote(name))
+	return reader
 }
 
 // policyFindings checks that every peer named in the policy is known.

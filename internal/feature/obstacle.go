@@ -1,6 +1,9 @@
 package feature
 
-import "github.com/ace-toolkit/ace/core/store"
+import (
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/internal/text/advice"
+)
 
 // Passage is the message that Hooks.Obstacle is asked about. For an explanation, such as that
 // of ace why, it is a text without an ID or a body.
@@ -17,8 +20,8 @@ type Passage struct {
 type Obstacle struct {
 	// Reason is the code that ace why reports, such as "membership_ended".
 	Reason string
-	// Advice gives the cause and a step that works, in lower case and without a full stop.
-	Advice string
+	// Advice gives the cause and a step that works.
+	Advice advice.Advice
 	// Refuses keeps a new message out of the outbox. A received one is rejected with a signed
 	// not_permitted receipt. It is ignored for control messages, and it does not stop a queued
 	// message or a file that has begun to arrive.

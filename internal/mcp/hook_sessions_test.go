@@ -48,13 +48,4 @@ func TestTextNamesOnlyWhatIsOffered(t *testing.T) {
 			t.Errorf("%q gives %q", text, got)
 		}
 	}
-	for hint, want := range map[string]string{
-		"see ace_inbox": "correct the arguments, or tell your owner",
-		"nothing was queued; see ace room show team": "nothing was queued; for your owner: see ace room show team",
-		"ask the owner to run ace config check":      "ask the owner to run ace config check",
-	} {
-		if got := o.hint(hint); got != want {
-			t.Errorf("%q gives %q", hint, got)
-		}
-	}
 }

@@ -2,6 +2,7 @@ package mcp
 
 import (
 	"cmp"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/token"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 )
 
 // offer has the actions that a caller may use, by tool. Instructions, descriptions and hints are
@@ -17,9 +19,8 @@ import (
 type offer map[string][]string
 
 var (
-	clausePattern  = regexp.MustCompile(`(?s).*?(?:[.;] |\n|$)`)
-	toolPattern    = regexp.MustCompile(`(?:action (\w+) of )?\b(ace_[a-z]+)\b`)
-	commandPattern = regexp.MustCompile(`\bace [a-z]`)
+	clausePattern = regexp.MustCompile(`(?s).*?(?:[.;] |\n|$)`)
+	toolPattern   = regexp.MustCompile(`(?:action (\w+) of )?\b(ace_[a-z]+)\b`)
 )
 
 func (s *Server) offerTo(caller token.Token) offer {
@@ -52,29 +53,23 @@ func (o offer) lacks(match []string) bool {
 	return len(actions) == 0 || match[1] != "" && !slices.Contains(actions, match[1])
 }
 
-// hint is filter for the hint of an error. It marks a shell command as a step for the owner,
-// because the caller of a token has no identity on its machine.
-func (o offer) hint(text string) string {
-	var marked strings.Builder
-	forOwner := false
-	for _, clause := range clausePattern.FindAllString(o.filter(text), -1) {
-		if forOwner = forOwner || strings.Contains(clause, "the owner"); !forOwner && commandPattern.MatchString(clause) {
-			clause, forOwner = "for your owner: "+clause, true
-		}
-		marked.WriteString(clause)
-	}
-	return cmp.Or(marked.String(), "correct the arguments, or tell your owner")
+// reader returns the reader of advice in results and hints.
+func (s *Server) reader() advice.Reader {
+	return advice.Reader{Role: advice.Tool, Command: s.session.Command}
 }
 
-// adaptHint gives the error of a token's call a hint that its caller can follow.
+// adaptHint gives the error of a call a hint that its caller can follow.
 func (s *Server) adaptHint(caller token.Token, err error) error {
+	if hinted, ok := errors.AsType[*apperr.Hinted](err); ok && hinted.Advice != nil {
+		return apperr.Advise(err, s.reader(), *hinted.Advice)
+	}
 	if err == nil || caller.Name == "" {
 		return err
 	}
-	if hint := apperr.NewReport(err, "").Hint; hint != "" {
-		if adapted := s.offerTo(caller).hint(hint); adapted != hint {
-			return apperr.SetHint(err, "%s", adapted)
-		}
+
+	hint := apperr.NewReport(err, "").Hint
+	if offered := s.offerTo(caller).filter(hint); offered != hint {
+		return apperr.SetHint(err, "%s", cmp.Or(offered, "correct the arguments, or tell your owner"))
 	}
 	return err
 }

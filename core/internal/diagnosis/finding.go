@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"fmt"
 
+	"github.com/ace-toolkit/ace/internal/text/advice"
 	"github.com/ace-toolkit/ace/internal/text/span"
 )
 
@@ -23,6 +24,7 @@ type Finding struct {
 	Advice         string
 	AdviceCommand  string
 	Err            error
+	Steps          *advice.Advice
 
 	// send and receive are what [Why] reports for the finding: about Peer, or about
 	// every peer if Peer is "".
@@ -38,7 +40,16 @@ func (f *Finding) run(format string, args ...any) *Finding {
 // advise describes a step that needs the user's judgement. command, if not "", holds the
 // arguments of an ace command that completes the text.
 func (f *Finding) advise(text, command string) *Finding {
-	f.Advice, f.AdviceCommand = text, command
+	f.Advice = text
+	f.AdviceCommand = command
+	f.Steps = nil
+	return f
+}
+
+// follow is advise for several steps, or for those of other actors.
+func (f *Finding) follow(steps advice.Advice) *Finding {
+	f.advise(steps.String(), "")
+	f.Steps = &steps
 	return f
 }
 

@@ -87,7 +87,7 @@ func (x *exam) reportPermit(tx *store.Tx, p delivery.KeptPermit, name string) er
 	case d.Reason == "" && stage == access.Queue:
 		f.advise("then fetch their answer", "pull")
 	case d.Reason != access.PermitDue || f.Command == "": // otherwise the command is its advice
-		f.advise(d.Advice(p.Peer, x.Identity.ACEID()), "")
+		f.follow(d.Advice(name, x.Identity.ACEID()))
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
-	"github.com/ace-toolkit/ace/internal/proto/access"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 	"github.com/ace-toolkit/ace/internal/text/redact"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
@@ -26,6 +26,8 @@ import (
 type Hinted struct {
 	err  error
 	Hint string
+	// Advice is Hint as data, or nil for a plain hint.
+	Advice *advice.Advice
 }
 
 func (e *Hinted) Error() string { return e.err.Error() }
@@ -37,7 +39,15 @@ func SetHint(err error, format string, args ...any) error {
 	if err == nil {
 		return nil
 	}
-	return &Hinted{err, fmt.Sprintf(format, args...)}
+	return &Hinted{err: err, Hint: fmt.Sprintf(format, args...)}
+}
+
+// Advise is [SetHint] for advice, which another front end can render again for its own reader.
+func Advise(err error, reader advice.Reader, next advice.Advice) error {
+	if err == nil {
+		return nil
+	}
+	return &Hinted{err: err, Hint: reader.Render(next), Advice: &next}
 }
 
 // DefaultHint is like [SetHint] but keeps an existing hint.
@@ -106,7 +116,7 @@ func NewReport(err error, command string) Report {
 }
 
 // SetClock is the hint for a wrong clock.
-const SetClock = access.SetClock
+const SetClock = "set the clock of this machine; to see how far it is from the relay's clock: ace doctor"
 
 // causeHints are the hints for causes that are more specific than their code.
 var causeHints = []struct {
@@ -114,7 +124,6 @@ var causeHints = []struct {
 	hint  string
 }{
 	{keystore.ErrReplaced, "run the command again to sign with the new key"},
-	{kel.ErrDelegationEnded, "if the clock is correct, create a new signing key: ace identity delegate"},
 	{delivery.ErrChangesPolicy, "ask the owner, who can do this in a terminal of their own"},
 	{delivery.ErrClockBehind, SetClock},
 	{delivery.ErrOtherContent, "nothing was queued; give a new message a new request ID, or repeat the first message unchanged to get its result"},
@@ -123,11 +132,21 @@ var causeHints = []struct {
 	{store.ErrNewer, "update ace, or use the version that wrote this store; this version cannot open it"},
 	{store.ErrGone, "restart the command to use the current store or create a new one; no message was acknowledged in the meantime"},
 	{keystore.ErrNoBackup, "use a file from ace identity backup create; check other documents with ace descriptor verify or ace kel verify"},
-	{core.ErrWithdrawn, "register the identity again: ace publish"},
 	{syscall.ENOSPC, "free some disk space, then try again"},
 	{syscall.EROFS, "the file system is read-only; use a writable folder"},
 	{syscall.EACCES, "check the owner and permissions of the path"},
 	{syscall.ENOENT, "check that the path is correct and that its folder exists"},
+}
+
+// StepFor returns the step for an error that a command of the identity ends.
+func StepFor(err error) (step advice.Step, ok bool) {
+	switch {
+	case errors.Is(err, kel.ErrDelegationEnded):
+		return advice.You.Must("if the clock is correct, create a new signing key", "identity", "delegate"), true
+	case errors.Is(err, core.ErrWithdrawn):
+		return advice.You.Must("register the identity again", "publish"), true
+	}
+	return step, false
 }
 
 // relayHints replace a code's general advice when a relay returns the code, because
@@ -161,6 +180,9 @@ func HintFor(err error, r Report) string {
 		if errors.Is(err, c.cause) {
 			return c.hint
 		}
+	}
+	if step, ok := StepFor(err); ok {
+		return advice.New("", step).String()
 	}
 	if errors.As(err, new(userinput.JSONSyntaxError)) {
 		return "correct the JSON; if you did not write it, get a complete copy"

@@ -1,12 +1,13 @@
 package peers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/proto/access"
-	"github.com/ace-toolkit/ace/internal/text/termtext"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 )
 
 // Decide says whether a message may pass to or from a peer, and why not. It contacts no relay.
@@ -19,7 +20,13 @@ func (s *Service) Advice(ctx context.Context, d access.Decision) string {
 	if d.Reason == "" {
 		return ""
 	}
-	return termtext.Line(access.WithCommand(d.Advice(s.PeerArgument(ctx, d.Peer), s.ACEID()), s.Command))
+	return s.Reader().Render(s.Steps(ctx, d))
+}
+
+// Steps is [Service.Advice] as data.
+func (s *Service) Steps(ctx context.Context, d access.Decision) advice.Advice {
+	names, _ := s.Mailbox().PeerNames(context.WithoutCancel(ctx), d.Peer) // the ID works too
+	return d.Advice(cmp.Or(names.Petname, d.Peer), s.ACEID())
 }
 
 // ExplainRefusal gives the error of a decision its advice as the hint. It returns any other
@@ -29,5 +36,5 @@ func (s *Service) ExplainRefusal(ctx context.Context, err error) error {
 	if !ok {
 		return err
 	}
-	return apperr.SetHint(err, "%s", s.Advice(ctx, refusal.Decision))
+	return apperr.Advise(err, s.Reader(), s.Steps(ctx, refusal.Decision))
 }

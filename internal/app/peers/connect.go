@@ -69,7 +69,7 @@ func (s *Service) connectError(ctx context.Context, peer, profile string, failed
 		return failed
 	}
 	if d, err := s.Decide(ctx, peer, access.Queue); err == nil && d.Reason == access.Blocked {
-		return apperr.SetHint(failed, "%s", s.Advice(ctx, d))
+		return apperr.Advise(failed, s.Reader(), s.Steps(ctx, d))
 	}
 	return apperr.SetHint(failed, "ask the peer to run ace pair and give you the link for ace join; an invitation for ace contact import works too")
 }

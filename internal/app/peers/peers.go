@@ -15,6 +15,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 	"github.com/ace-toolkit/ace/keystore"
 )
 
@@ -32,6 +33,7 @@ type session interface {
 	Mailbox() *mailbox.Mailbox
 	Neighbours(ctx context.Context) []string
 	Now() int64
+	Reader() advice.Reader
 	Relay() string
 	Relays() []string
 	ReleaseBody(ctx context.Context, body wire.Value) error

@@ -1,7 +1,6 @@
 package rooms
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -12,8 +11,8 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
-	"github.com/ace-toolkit/ace/internal/proto/access"
 	"github.com/ace-toolkit/ace/internal/sys/progress"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
@@ -106,10 +105,19 @@ func (r Service) warnOfFailure(ctx context.Context, err error, step string) {
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
 		r.s.App().Warn("%s did not finish in time; to wait longer: %s", step, r.s.Command("pull"))
 	default:
-		advice := "to try again: ace pull"
-		if fault.CodeOf(err).Category() != fault.Transient { // a pull would fail in the same way
-			advice = cmp.Or(apperr.NewReport(err, "").Hint, advice)
-		}
-		r.s.App().Warn("%s failed: %v; %s", step, err, access.WithCommand(advice, r.s.Command))
+		r.s.App().Warn("%s failed: %v; %s", step, err, r.s.Reader().Render(advice.New("", stepAfter(err))))
 	}
+}
+
+// stepAfter returns the next step after a failure to send or to fetch.
+func stepAfter(err error) advice.Step {
+	if step, ok := apperr.StepFor(err); ok {
+		return step
+	}
+
+	pullWouldFail := fault.CodeOf(err).Category() != fault.Transient
+	if hint := apperr.NewReport(err, "").Hint; pullWouldFail && hint != "" {
+		return advice.You.Must(hint)
+	}
+	return advice.You.Must("to try again", "pull")
 }

@@ -7,6 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/ace-toolkit/ace/internal/text/advice"
 	"github.com/ace-toolkit/ace/internal/text/span"
 )
 
@@ -89,16 +90,8 @@ func Count[N int | int64](n N, what string) string {
 	return fmt.Sprintf("%d %s", n, what)
 }
 
-// ShellQuote quotes a word for a POSIX shell if necessary.
-func ShellQuote(word string) string {
-	plain := word != "" && !strings.ContainsFunc(word, func(r rune) bool {
-		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:@,+=", r))
-	})
-	if plain {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
+// ShellQuote is [advice.ShellQuote].
+func ShellQuote(word string) string { return advice.ShellQuote(word) }
 
 // Relative is [span.Relative].
 func Relative(seconds int64) string { return span.Relative(seconds) }

@@ -6,7 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/view"
-	"github.com/ace-toolkit/ace/internal/proto/access"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
@@ -39,6 +39,11 @@ func (c *checkup) examineStatus(ctx context.Context) {
 }
 
 func (c *checkup) addAll(findings []core.Finding) {
+	reader := advice.Reader{Command: func(args string) string { return c.ace("%s", args) }}
+	if c.IsAutomatic() {
+		reader.Role = advice.Agent
+	}
+
 	for _, shared := range findings {
 		var f *finding
 		if shared.Err == nil {
@@ -50,10 +55,8 @@ func (c *checkup) addAll(findings []core.Finding) {
 		if shared.Command != "" {
 			f.command(c.ace("%s", shared.Command))
 		}
-		if shared.AdviceCommand != "" {
-			f.advise("%s: %s", shared.Advice, c.ace("%s", shared.AdviceCommand))
-		} else if shared.Advice != "" {
-			f.advise("%s", access.WithCommand(shared.Advice, func(args string) string { return c.ace("%s", args) }))
+		if next := shared.AdviceFor(reader); next != "" {
+			f.advise("%s", next)
 		}
 	}
 }

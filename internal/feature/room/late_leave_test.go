@@ -118,7 +118,7 @@ func TestAnOwnerWhoseBackupListsAnUnreachableLeaverIsToldToRemoveIt(t *testing.T
 	restore()
 	w.meet(team...)
 	d, err := ann.Access(t.Context(), bob.ACEID(), access.Queue)
-	if err != nil || !strings.Contains(d.Feature.Advice, "ace room remove team team/bob") {
+	if err != nil || !strings.Contains(d.Feature.Advice.String(), "ace room remove team team/bob") {
 		t.Errorf("the advice is %q: %v", d.Feature.Advice, err)
 	}
 	if ann.expel(bob); ann.hasDoubt() {

@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
 	"github.com/ace-toolkit/ace/internal/feature/room/roomstate"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 )
 
 // The reasons of a [feature.Obstacle].
@@ -44,19 +45,21 @@ func (tx txn) obstacle(p feature.Passage) (o feature.Obstacle, err error) {
 	case shares:
 		return tx.introductionObstacle(room, p.Peer)
 	case p.Type == syncType || p.Type == rosterType || p.Type == leaveType:
-		return feature.Obstacle{Reason: reasonEnded, Advice: membershipEnded(room, p.Peer), Waits: state == admission.Admitted}, nil
+		return feature.Obstacle{Reason: reasonEnded, Advice: advice.New(membershipEnded(room, p.Peer)), Waits: state == admission.Admitted}, nil
 	case former && state == admission.Admitted:
 		peer := p.Peer
 		if m, ok := room.Member(peer); ok {
 			peer = room.Name + "/" + m.Name
 		}
-		advice := fmt.Sprintf("%s; to stay in contact, each of you gives the other a name: ace contact name %s NAME", membershipEnded(room, p.Peer), peer)
-		return feature.Obstacle{Reason: reasonEnded, Advice: advice, Refuses: true}, nil
+		next := advice.New(membershipEnded(room, p.Peer),
+			advice.You.Must("to stay in contact, each of you gives the other a name", "contact", "name", peer, "NAME"))
+		return feature.Obstacle{Reason: reasonEnded, Advice: next, Refuses: true}, nil
 	}
 	revocation, _, err := tx.Store.Revocation(p.Peer)
 	if former || state == admission.Stranger && revocation.Automatic {
-		advice := membershipEnded(room, p.Peer) + ", so you are not contacts any more; to write to each other, pair: ace pair NAME"
-		o = feature.Obstacle{Reason: reasonEnded, Advice: advice, Refuses: former}
+		next := advice.New(membershipEnded(room, p.Peer)+", so you are not contacts any more",
+			advice.You.Must("to write to each other, pair", "pair", "NAME"))
+		o = feature.Obstacle{Reason: reasonEnded, Advice: next, Refuses: former}
 	}
 	return o, err
 }
@@ -108,23 +111,41 @@ func (tx txn) introductionObstacle(room Room, peer string) (feature.Obstacle, er
 		if room.Owner != peer && room.Owner != tx.self {
 			who = fmt.Sprintf("this member, the owner %s/%s and you", room.Name, owner.Name)
 		}
-		o.Advice = fmt.Sprintf("the introduction in %s is pending; it completes when %s have run ace pull or a listener", room.Name, who)
+		o.Advice.Summary = fmt.Sprintf("the introduction in %s is pending; it completes when %s have run ace pull or a listener", room.Name, who)
 		return o, nil
 	}
-	o.Advice = "this member of " + room.Name + " cannot be reached yet; if one of you was away, just keep using ace, which reconnects by itself; if the member has lost its data"
-	switch room.Owner {
-	case tx.self:
-		o.Advice += fmt.Sprintf(", give it a new link: ace room invite %[1]s; if it has left, remove it: ace room remove %[1]s %[1]s/%[2]s", room.Name, m.Name)
-	case peer:
-		successor, err := tx.successor(room.ID)
-		if successor != "" {
-			o.Advice += " or has left, write in the room to which you have moved the members: ace send " + successor + " TEXT"
-		} else {
-			o.Advice += " or has left, carry the room on: ace room create NAME --members-of " + room.Name
-		}
-		return o, err
-	default:
-		o.Advice += fmt.Sprintf(", it needs a new link from the owner, %s/%s; if it has left, ask the owner to remove it", room.Name, owner.Name)
+
+	steps, err := tx.stepsForLostMember(room, m)
+	o.Advice = advice.New("this member of "+room.Name+" cannot be reached yet",
+		advice.You.May("if one of you was away, just keep using ace, which reconnects by itself")).Then(steps...)
+	return o, err
+}
+
+// stepsForLostMember returns what helps if a member has lost its data, or has left unnoticed.
+func (tx txn) stepsForLostMember(room Room, m Member) ([]advice.Step, error) {
+	const ifLost = "if the member has lost its data"
+
+	if room.Owner == tx.self {
+		return []advice.Step{
+			advice.You.May(ifLost+", give it a new link", "room", "invite", room.Name),
+			advice.You.May("if it has left, remove it", "room", "remove", room.Name, room.Name+"/"+m.Name),
+		}, nil
 	}
-	return o, nil
+	if room.Owner != m.ACEID {
+		owner, _ := room.Member(room.Owner)
+		return []advice.Step{
+			advice.Peer.May(ifLost + ", it needs a new link from the owner, " + room.Name + "/" + owner.Name),
+			advice.You.May("if it has left, ask the owner to remove it"),
+		}, nil
+	}
+
+	successor, err := tx.successor(room.ID)
+	if err != nil {
+		return nil, err
+	}
+	step := advice.You.May(ifLost+" or has left, carry the room on", "room", "create", "NAME", "--members-of", room.Name)
+	if successor != "" {
+		step = advice.You.May(ifLost+" or has left, write in the room to which you have moved the members", "send", successor, "TEXT")
+	}
+	return []advice.Step{step}, nil
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 )
 
 // Reason says what is in the way of a message. Features add their own values.
@@ -124,7 +125,7 @@ type Facts struct {
 // Obstacle is a feature's reason; feature.Obstacle documents it. The zero value is no obstacle.
 type Obstacle struct {
 	Reason  string
-	Advice  string
+	Advice  advice.Advice
 	Refuses bool
 	Waits   bool
 }

@@ -1,68 +1,141 @@
 package access
 
 import (
-	"strings"
-
 	"github.com/ace-toolkit/ace/internal/proto/sealedpermit"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 )
 
+// The actors of the steps.
 const (
-	waitForIt  = "; wait for that: ace wait contact PEER"
-	askForLink = "the peer must run ace pair; use the link that it gets: ace join LINK"
-	// oldPeer completes the advice for [Lapsed] unless the owner has enabled reconnecting.
-	oldPeer = "; if the peer's ace is too old for sealed permits, also open your card: ace card set --reconnect"
+	you      = advice.You
+	owner    = advice.Owner
+	thePeer  = advice.Peer
+	operator = advice.Operator
 )
 
-// SetClock is the advice for a wrong clock.
-const SetClock = "set the clock of this machine; to see how far it is from the relay's clock: ace doctor"
-
-// advice says for each reason what the matter is and what changes it. A semicolon ends each
-// command. The reader's own commands follow a colon, and the peer's follow "run". PEER stands for the peer, and SELF for this identity.
-var advice = map[Reason]string{
-	OwnKeyEnded:      "you have no valid signing key; create one: ace identity delegate",
-	Blocked:          "you have blocked this peer; to undo that: ace contact unblock PEER",
-	Revoked:          "you have revoked this contact; if it was the wrong person, give its name to the right one: ace pair NAME --replace --confirm; otherwise invite it: ace contact invite PEER -o FILE; the peer must then run ace contact import FILE; the peer must also run ace connect SELF" + waitForIt,
-	RequestWaiting:   "the peer has requested contact; to accept it: ace contact accept PEER",
-	ClockBehind:      SetClock,
-	NoContact:        "ask for contact first: ace connect PEER",
-	PeerClosed:       "this peer accepts no contact requests; " + askForLink,
-	LogTooLong:       "the history of your keys is too long for a contact request; the peer must run ace contact invite SELF -o FILE; then use that invitation: ace contact import FILE --connect",
-	RequestUnsent:    "no relay has accepted your contact request; ask again: ace connect PEER",
-	RequestSent:      "the contact request has no answer yet; the peer must run ace pull; if that lists your request, the peer must run ace contact accept SELF; wait for the answer: ace wait contact PEER",
-	InvitationUnused: "the peer has not used your invitation yet, and must run ace contact import FILE --connect" + waitForIt,
-	Lapsed:           "the contact " + sealedpermit.Rule + "; to start now: ace maintain; the peer must then run ace maintain",
-	RenewalDue:       "the peer's ace sends you a new permit by itself; to get it sooner, the peer must run ace permit renew SELF" + waitForIt,
-	GivenUp:          "the contact has lapsed and no longer resumes by itself; " + askForLink,
-	ReceiptsDropped:  "this peer is not a contact, so your messages never show as delivered; request contact: ace connect PEER",
-	Rejected:         "this peer rejected your last message; a contact from a room lasts only if both of you choose it, by a name or by pairing; the peer must run ace contact name SELF NAME; then write again: ace send PEER TEXT",
-	PeerAway:         "this peer has probably been offline for more than a week; your messages are retried until they expire; the peer must run ace pull",
-	PeerUnknown:      "your relays do not know this peer; " + askForLink,
-	PermitDue:        "this peer needs a new permit from you; send one: ace permit renew PEER; the peer must then run ace pull",
-	InvitationDue:    "this peer needs an invitation from you: ace contact invite PEER -o FILE; the peer must then run ace contact import FILE --connect" + waitForIt,
-	OpenToRequests:   "this peer has not requested contact; the peer must run ace connect SELF; then fetch the request: ace pull",
-}
-
-// Advice returns the cause and the next step for a person, as lower-case clauses without a full
-// stop. It returns "" if there is no reason. peer and self must be safe to use in a shell.
-func (d Decision) Advice(peer, self string) string {
+// Advice returns the cause of a decision and the steps that change it. It is zero if there is no
+// reason. peer is how commands name the peer, and self is the ACE ID of this identity.
+func (d Decision) Advice(peer, self string) advice.Advice {
 	if d.ByFeature() {
 		return d.Feature.Advice
 	}
-	text := advice[d.Reason]
-	if d.Reason == Lapsed && !d.Reconnect {
-		text += oldPeer
+
+	wait := you.Must("wait for that", "wait", "contact", peer)
+	askForLink := []advice.Step{
+		thePeer.Must("the peer must run", "pair"),
+		you.Must("use the link that it gets", "join", "LINK"),
 	}
-	return strings.NewReplacer("PEER", peer, "SELF", self).Replace(text)
+
+	switch d.Reason {
+	case OwnKeyEnded:
+		return advice.New("you have no valid signing key",
+			you.Must("create one", "identity", "delegate"))
+
+	case Blocked:
+		return advice.New("you have blocked this peer",
+			owner.Must("to undo that", "contact", "unblock", peer))
+
+	case Revoked:
+		return advice.New("you have revoked this contact",
+			owner.May("if it was the wrong person, give its name to the right one", "pair", "NAME", "--replace", "--confirm"),
+			owner.Must("otherwise invite it", "contact", "invite", peer, "-o", "FILE"),
+			thePeer.Must("the peer must then run", "contact", "import", "FILE"),
+			thePeer.Must("the peer must also run", "connect", self),
+			wait)
+
+	case RequestWaiting:
+		return advice.New("the peer has requested contact",
+			you.Must("to accept it", "contact", "accept", peer))
+
+	case ClockBehind:
+		return advice.New("a permit is dated ahead of the clock of this machine", setClock()...)
+
+	case NoContact:
+		return advice.New("this peer is not a contact",
+			you.Must("ask for contact first", "connect", peer))
+
+	case PeerClosed:
+		return advice.New("this peer accepts no contact requests", askForLink...)
+
+	case LogTooLong:
+		return advice.New("the history of your keys is too long for a contact request",
+			thePeer.Must("the peer must run", "contact", "invite", self, "-o", "FILE"),
+			you.Must("then use that invitation", "contact", "import", "FILE", "--connect"))
+
+	case RequestUnsent:
+		return advice.New("no relay has accepted your contact request",
+			you.Must("ask again", "connect", peer))
+
+	case RequestSent:
+		return advice.New("the contact request has no answer yet",
+			thePeer.Must("the peer must run", "pull"),
+			thePeer.Must("if that lists your request, the peer must run", "contact", "accept", self),
+			you.Must("wait for the answer", "wait", "contact", peer))
+
+	case InvitationUnused:
+		return advice.New("the peer has not used your invitation yet",
+			thePeer.Must("the peer must run", "contact", "import", "FILE", "--connect"),
+			wait)
+
+	case Lapsed:
+		resume := advice.New("the contact "+sealedpermit.Rule,
+			you.Must("to start now", "maintain"),
+			thePeer.Must("the peer must then run", "maintain"))
+		if d.Reconnect {
+			return resume
+		}
+		return resume.Then(
+			you.May("if the peer's ace is too old for sealed permits, also open your card", "card", "set", "--reconnect"))
+
+	case RenewalDue:
+		return advice.New("you need a new permit from this peer, which its ace sends when it runs",
+			thePeer.Must("to send it now, the peer must run", "permit", "renew", self),
+			wait)
+
+	case GivenUp:
+		return advice.New("the contact has lapsed and no longer resumes by itself", askForLink...)
+
+	case ReceiptsDropped:
+		return advice.New("this peer is not a contact, so your messages never show as delivered",
+			you.Must("request contact", "connect", peer))
+
+	case Rejected:
+		return advice.New("this peer rejected your last message; "+
+			"a contact from a room lasts only if both of you choose it, by a name or by pairing",
+			thePeer.Must("the peer must run", "contact", "name", self, "NAME"),
+			you.Must("then write again", "send", peer, "TEXT"))
+
+	case PeerAway:
+		return advice.New("this peer has probably been offline for more than a week; your messages are retried until they expire",
+			thePeer.Must("the peer must run", "pull"))
+
+	case PeerUnknown:
+		return advice.New("your relays do not know this peer", askForLink...)
+
+	case PermitDue:
+		return advice.New("this peer needs a new permit from you",
+			you.Must("send one", "permit", "renew", peer),
+			thePeer.Must("the peer must then run", "pull"))
+
+	case InvitationDue:
+		return advice.New("this peer needs an invitation from you",
+			you.Must("create one", "contact", "invite", peer, "-o", "FILE"),
+			thePeer.Must("the peer must then run", "contact", "import", "FILE", "--connect"),
+			wait)
+
+	case OpenToRequests:
+		return advice.New("this peer has not requested contact",
+			thePeer.Must("the peer must run", "connect", self),
+			you.Must("then fetch the request", "pull"))
+	}
+	return advice.Advice{}
 }
 
-// WithCommand rewrites the reader's own commands in advice. command turns arguments into a
-// command line, for example one that selects the identity.
-func WithCommand(advice string, command func(args string) string) string {
-	parts := strings.Split(advice, ": ace ")
-	for i := 1; i < len(parts); i++ {
-		parts[i] = command(parts[i])
+func setClock() []advice.Step {
+	return []advice.Step{
+		owner.Must("set the clock of this machine"),
+		you.May("to see how far it is from the relay's clock", "doctor"),
 	}
-	return strings.Join(parts, ": ")
 }
 
 // ByFeature reports whether the reason is a feature's.
