@@ -97,6 +97,8 @@ type Config struct {
 	// Lifetime is the default of OutMessage.Lifetime for texts and files, at most
 	// [MaxLifetime]. 0 means seven days from the first attempt.
 	Lifetime int64
+	// PostLifetime replaces Lifetime for the text of a post to a room. 0 means [MaxLifetime].
+	PostLifetime int64
 	// Reconnect lets contacts reach the identity again after their permits have lapsed. A
 	// closed card is then published as open for up to 400 days, and the requests of
 	// strangers are dropped. Messages to such a contact are queued.
@@ -220,6 +222,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 	if err == nil {
 		e.sender = sender.New(sender.Config{Outbox: e.node, Clock: c.Clock, Slots: c.PeersAtOnce})
 		e.node.SetLifetime(c.Lifetime)
+		e.node.SetPostLifetime(c.PostLifetime)
 		e.limitFiles(c.MaxFileBytes, c.MaxFilesBytes)
 		e.storeRecreated, err = e.store.AuditLoss(ctx, now)
 	}

@@ -13,7 +13,7 @@ type OwnerRules struct {
 	AuditSeconds, AuditRows     int64
 	KeepHandled, KeepSent       int64
 	MaxFileBytes, MaxFilesBytes int64
-	Lifetime                    int64
+	Lifetime, PostLifetime      int64
 }
 
 // Follow replaces the endpoint's rules. It may be called while other operations
@@ -29,6 +29,7 @@ func (e *Endpoint) Follow(r OwnerRules) error {
 	e.keepHandled.Store(r.KeepHandled)
 	e.keepSent.Store(r.KeepSent)
 	e.node.SetLifetime(r.Lifetime)
+	e.node.SetPostLifetime(r.PostLifetime)
 	e.limitFiles(r.MaxFileBytes, r.MaxFilesBytes)
 	return nil
 }

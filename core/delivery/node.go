@@ -82,6 +82,8 @@ type Node struct {
 	lifetime   atomic.Int64 // see SetLifetime
 	resumed    atomic.Int64 // see Resumed
 
+	postLifetime atomic.Int64 // see SetPostLifetime
+
 	rechecks     peers.LookupTimes // of withYoungPrekey
 	resendChecks peers.LookupTimes // of Resend
 

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -36,8 +37,13 @@ func LongestLifetime(messageType string) int64 {
 }
 
 // SetLifetime sets the lifetime in seconds of texts and files that are queued without one.
-// 0 means the protocol's limit. It does not apply to the text of a post, which has [MaxLifetime].
+// 0 means the protocol's limit. It does not apply to the text of a post; see [Node.SetPostLifetime].
 func (n *Node) SetLifetime(seconds int64) { n.lifetime.Store(min(max(seconds, 0), MaxLifetime)) }
+
+// SetPostLifetime is [Node.SetLifetime] for the text of a post. 0 means [MaxLifetime].
+func (n *Node) SetPostLifetime(seconds int64) {
+	n.postLifetime.Store(min(max(seconds, 0), MaxLifetime))
+}
 
 // defaultDeadline returns the Deadline of a message without its own lifetime, or 0. A clock
 // that is far behind must not shorten it, so it counts from no earlier than this identity's
@@ -45,7 +51,7 @@ func (n *Node) SetLifetime(seconds int64) { n.lifetime.Store(min(max(seconds, 0)
 func (n *Node) defaultDeadline(tx *store.Tx, e store.OutboxEntry, now int64) (int64, error) {
 	lifetime := n.lifetime.Load()
 	if isTextCopy(e) {
-		lifetime = MaxLifetime
+		lifetime = cmp.Or(n.postLifetime.Load(), MaxLifetime)
 	}
 	if lifetime == 0 || LongestLifetime(e.Type) != MaxLifetime {
 		return 0, nil

@@ -234,6 +234,7 @@ func (a *App) endpointConfig(id *Identity) (c core.Config, origin string, err er
 		KeepHandled:   own.KeepHandled,
 		KeepSent:      own.KeepSent,
 		Lifetime:      own.Lifetime,
+		PostLifetime:  own.PostLifetime,
 		Reconnect:     id.Settings.Reconnect,
 		MaxFileBytes:  own.MaxFileBytes,
 		MaxFilesBytes: own.MaxFilesBytes,

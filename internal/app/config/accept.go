@@ -62,6 +62,7 @@ func (c *Config) OwnerRules(own Settings) core.OwnerRules {
 		KeepHandled:   int64(c.Inbox.Keep.Duration / time.Second),
 		KeepSent:      c.Outbox.seconds(),
 		Lifetime:      c.Outbox.lifetime(own),
+		PostLifetime:  c.Outbox.expireSeconds(),
 		MaxFileBytes:  c.Files.MaxSize.orZero(),
 		MaxFilesBytes: c.Files.MaxTotal.orZero(),
 	}

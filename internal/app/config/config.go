@@ -106,7 +106,7 @@ type outboxConfig struct {
 	// unset, inbox.keep applies.
 	Keep *duration `toml:"keep"`
 	// Expire is how long a text or file is retried. If it is unset, an identity that
-	// reconnects uses reconnectLifetime.
+	// reconnects uses reconnectLifetime, and the text of a post has MaxExpire.
 	Expire *duration `toml:"expire" default:"7d"`
 }
 
@@ -118,13 +118,18 @@ const reconnectLifetime = 30 * 86400
 
 // lifetime returns the value for core.Config.Lifetime.
 func (o outboxConfig) lifetime(own Settings) int64 {
-	switch {
-	case o.Expire != nil:
-		return int64(o.Expire.Duration / time.Second)
-	case own.Reconnect:
+	if o.Expire == nil && own.Reconnect {
 		return reconnectLifetime
 	}
-	return 0
+	return o.expireSeconds()
+}
+
+// expireSeconds returns outbox.expire, or 0 if it is unset.
+func (o outboxConfig) expireSeconds() int64 {
+	if o.Expire == nil {
+		return 0
+	}
+	return int64(o.Expire.Duration / time.Second)
 }
 
 func (o *outboxConfig) check(c checker) {
