@@ -21,7 +21,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/token"
 	"github.com/ace-toolkit/ace/internal/app/view"
-	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 	"github.com/ace-toolkit/ace/internal/proto/access"
 )
@@ -92,7 +91,7 @@ func (c *call) queue(ctx context.Context, request send.Request) (r result, err e
 		if now, err := c.sender.Refresh(ctx, out); err == nil { // the message is queued even if this fails
 			out = withoutBody(now)
 		}
-		return c.outgoingResult(ctx, out), statusOf(out.State) != statusPending, nil
+		return c.outgoingResult(ctx, out), statusOf(out.State) != statusPending || c.sender.BypassedOutbox(out), nil
 	})
 	if err == nil && answered.MessageID != "" {
 		r.members["acked"] = acked
@@ -177,8 +176,6 @@ func (c *call) sendError(ctx context.Context, err error) error {
 		}
 	case errors.Is(err, fault.UnknownPeer) && c.peer == c.endpoint.ACEID():
 		return apperr.SetHint(err, "nothing was delivered; address one of the agents that ace_identity lists as +NAME")
-	case errors.As(err, new(agents.ConfinedError)):
-		return err // its hint is the way that works
 	case errors.Is(err, fault.InvalidBody):
 		return apperr.DefaultHint(err, "call ace_identity with this type to get the schema of its body")
 	case errors.Is(err, delivery.ErrPeerLacksFiles):

@@ -42,6 +42,10 @@ func (s *Sender) address(r *Request) error {
 // isOwn reports whether a message to an ACE ID is for one of this identity's agents.
 func (s *Sender) isOwn(to string) bool { return to == s.Endpoint().ACEID() }
 
+// BypassedOutbox reports whether a message was stored directly for an own agent. It needs no
+// attempt, and no receipt will come.
+func (s *Sender) BypassedOutbox(out core.Outgoing) bool { return s.isOwn(out.To) && out.HeldAt == 0 }
+
 // deliverOwn gives a message to an agent of this identity. It enters the outbox only if it
 // needs approval.
 func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabulary) (core.Outgoing, error) {
@@ -75,9 +79,6 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 	if errors.Is(err, fault.UnknownPeer) {
 		err = apperr.SetHint(err, "address an agent as +NAME; ace agent list shows the names")
 	}
-	if confined, ok := errors.AsType[agents.ConfinedError](err); ok {
-		err = apperr.SetHint(err, "nothing was delivered; %s", s.howToReach(ctx, confined.Agent))
-	}
 	if err != nil {
 		return core.Outgoing{}, err
 	}
@@ -95,14 +96,15 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 	return out, err
 }
 
-// ownMessage describes a message between own agents as if it were in the outbox.
+// ownMessage describes a message between own agents as if it were in the outbox. It counts as
+// queued while its agent has no way to read it.
 func (s *Sender) ownMessage(ctx context.Context, messageID string) (core.Outgoing, error) {
 	m, err := s.Mailbox().ReadReceived(ctx, messageID, s.Endpoint().ACEID())
 	if err != nil {
 		return core.Outgoing{}, err
 	}
 
-	return core.Outgoing{
+	out := core.Outgoing{
 		MessageID: m.MessageID,
 		To:        m.Peer.ID,
 		Type:      m.Type,
@@ -112,5 +114,10 @@ func (s *Sender) ownMessage(ctx context.Context, messageID string) (core.Outgoin
 		State:     core.StateDelivered,
 		QueuedAt:  m.SentAt,
 		SettledAt: m.At,
-	}, nil
+	}
+	if _, state := s.Agents().StateOf(ctx, agents.Mail{Peer: out.To, MessageID: messageID}); state == agents.Confined {
+		out.State = core.StateQueued
+		out.SettledAt = 0
+	}
+	return out, nil
 }

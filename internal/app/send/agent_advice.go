@@ -26,7 +26,8 @@ func (s *Sender) AgentWarning(ctx context.Context, out core.Outgoing) string {
 		case agents.Overdue:
 			warnings = append(warnings, "the agent +"+name+" is running, but has not read the message")
 		case agents.Confined:
-			warnings = append(warnings, agents.ConfinedError{Agent: name}.Error()+"; "+s.howToReach(ctx, name))
+			warnings = append(warnings, "the agent +"+name+" cannot read this message with its token, which is confined to another conversation",
+				"the message is stored, and the agent gets it if it runs on this machine without a token", s.howToReach(ctx, name))
 		}
 	}
 	if s.isOwn(out.To) {
@@ -65,7 +66,7 @@ func (s *Sender) howToReach(ctx context.Context, agent string) string {
 // WriterOf returns the program that wrote a result of [Sender.Send]. It is zero after a failure.
 func (s *Sender) WriterOf(ctx context.Context, out core.Outgoing) (w store.Writer) {
 	ctx = context.WithoutCancel(ctx)
-	if s.isOwn(out.To) && out.HeldAt == 0 {
+	if s.BypassedOutbox(out) {
 		m, _ := s.Mailbox().FindReceived(ctx, out.MessageID, out.To)
 		return m.Writer
 	}

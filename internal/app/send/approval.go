@@ -94,6 +94,10 @@ func (s *Sender) approve(ctx context.Context, out core.Outgoing, edited wire.Val
 	if err != nil {
 		return out, decisionError(err, out)
 	}
+
+	if s.isOwn(approved.To) {
+		s.warnIf(s.AgentWarning(ctx, approved))
+	}
 	return approved, nil
 }
 

@@ -71,6 +71,8 @@ func (s *Sender) transmit(ctx context.Context, items []*groupItem, send fileSend
 		switch o := item.Outgoing; {
 		case item.Err != nil, item.request.QueueOnly, o.SettledAt != 0, o.State == core.StatePendingApproval, o.Attempts > 0 && o.Type != file.ID:
 			done(item, "")
+		case s.BypassedOutbox(o):
+			done(item, "")
 		case o.Type == file.ID:
 			files = append(files, item)
 		default:

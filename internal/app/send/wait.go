@@ -24,7 +24,7 @@ func (s *Sender) Wait(ctx context.Context, out core.Outgoing, wanted string) (co
 
 func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted string) (core.Outgoing, error) {
 	s := w.sender
-	if s.isOwn(out.To) && out.HeldAt == 0 { // it has no outbox entry
+	if s.BypassedOutbox(out) {
 		return out, nil
 	}
 	if room.IsWhole(out) {

@@ -25,6 +25,32 @@ func ownerNotices(p *clitest.Pair) *clitest.LockedBuffer {
 	return posted
 }
 
+func TestOwnMailWaitsForAConfinedAgentToReadLocally(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewRoom(t)
+	url, _ := startAPI(p)
+	helper := namedClient(t, p, url, "helper", "--only", "team")
+	other := namedClient(t, p, url, "other")
+
+	r := p.Try("--as", "alice", "send", "+helper", "first")
+	warnedOnce := strings.Count(r.Err, "warning:") == 1 && strings.Contains(r.Err, "write @alice+helper in a post to the room team")
+	if r.Status != apperr.ExitOK || !strings.HasPrefix(r.Out, "queued") || !warnedOnce {
+		t.Errorf("a local sender gets %+v", r)
+	}
+	result := other.tool("ace_send", "Outgoing", textTo("+helper", "second"))
+	if result["state"] != "queued" || result["agentWarning"] == nil {
+		t.Errorf("another agent gets %v", result)
+	}
+	if got := helper.tool("ace_inbox", "Inbox", nil)["messages"].([]any); len(got) != 0 {
+		t.Errorf("the confined token reads %v", got)
+	}
+
+	p.Env["ACE_AGENT"] = "helper"
+	if got := p.Must("--as", "alice", "inbox", "list", "--unhandled", "--jq", "length"); got != "2" {
+		t.Errorf("the agent reads %s messages locally, want 2", got)
+	}
+}
+
 func TestMailThatAConfinedAgentCannotRead(t *testing.T) {
 	t.Parallel()
 	p := clitest.NewRoom(t)
@@ -32,10 +58,6 @@ func TestMailThatAConfinedAgentCannotRead(t *testing.T) {
 	url, _ := startAPI(p)
 	helper, other := namedClient(t, p, url, "helper", "--only", "team"), namedClient(t, p, url, "other")
 	helper.tool("ace_identity", "Identity", nil)
-	if r := p.Try("--as", "alice", "send", "+helper", "stop"); r.Status == apperr.ExitOK || !strings.Contains(r.Err, "write @alice+helper in a post to the room team") {
-		t.Errorf("a local sender gets %+v", r)
-	}
-	other.expect(403, "Failure", "POST", "/v1/tools/ace_send", `{"to":"+helper","type":"text","body":{"message":"stop"}}`)
 	for range 2 {
 		p.Must("--as", "bob", "send", "team/alice+helper", "in private", "--wait=delivered")
 	}

@@ -26,7 +26,7 @@ func (a *Agent) OwnMessageID(requestID string) string {
 // budget. m.Peer is the identity's own ACE ID. If to is "", m is a reply and goes to the
 // other party of its thread. A message that needs approval waits in the outbox.
 //
-// Codes: unknown_peer; not_permitted with a [ConfinedError]; and those of [feature.Tx.Judge].
+// Codes: unknown_peer, and those of [feature.Tx.Judge].
 func (r *Registry) Deliver(tx *feature.Tx, from *Agent, to string, m feature.Message) (held bool, err error) {
 	v := view{name: unnamed}
 	if from != nil {
@@ -41,9 +41,6 @@ func (r *Registry) Deliver(tx *feature.Tx, from *Agent, to string, m feature.Mes
 		err = cmp.Or[error](failed, fault.New(fault.UnknownPeer, "you have no agent with the name %s", to))
 	}
 	if err != nil {
-		return false, err
-	}
-	if err := r.refuseConfined(tx, to, m.Peer); err != nil {
 		return false, err
 	}
 	role, err := v.roleOf(tx, to, m)
@@ -67,25 +64,6 @@ func (r *Registry) Deliver(tx *feature.Tx, from *Agent, to string, m feature.Mes
 		err = excuseFromChain(tx, m.Peer)
 	}
 	return false, err
-}
-
-// ConfinedError is the refusal of a message for an own agent whose tokens may not read it.
-type ConfinedError struct{ Agent string }
-
-func (e ConfinedError) Error() string {
-	return fmt.Sprintf("the agent +%s cannot read this message, because its token is confined to another conversation", e.Agent)
-}
-
-func (r *Registry) refuseConfined(tx SQL, agent, self string) error {
-	v, err := r.view()
-	if err != nil {
-		return err
-	}
-	s, err := v.stateIn(tx, agent, self)
-	if s == Confined {
-		return fault.Wrap(fault.NotPermitted, ConfinedError{agent})
-	}
-	return err
 }
 
 // deliverHeld puts a message into the inbox that [Registry.Deliver] had left in the outbox. The
