@@ -63,6 +63,8 @@ func (n *Node) ReceiveDirectAll(ctx context.Context, packets []wire.Value, clock
 // copy is a duplicate and gets a new receipt.
 func (ce *chunkEntry) answerDirect(ctx context.Context) DirectResult {
 	in := ce.in
+	in.searchForRecovery(ctx)
+
 	switch r := in.newReceipt(); {
 	case in.replyDue():
 		_ = in.replyAccepted(ctx) // upkeep repeats a failed reply

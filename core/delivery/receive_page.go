@@ -122,6 +122,8 @@ func (b *batch) alone(ctx context.Context, f fetched) error {
 
 // answer starts step 11 for a committed entry. The entry stays unfinished on an error.
 func (b *batch) answer(ctx context.Context, ce *chunkEntry) (err error) {
+	ce.in.searchForRecovery(ctx)
+
 	p := &processed{fetched: ce.fetched, now: ce.in.now, receipt: ce.job, retried: ce.retried}
 	switch {
 	case ce.in.replyDue() && ce.in.refusal != "":

@@ -29,6 +29,7 @@ type incoming struct {
 	sender    peers.Peer // as the store held it at step 2
 	candidate bool       // the sender is not authenticated by a pin or by recovery data
 	state     *kel.State // the log that authenticates the packet; nil until it is known
+	failedPin bool       // neither the pin of step 2 nor a carried recovery verifies the packet
 
 	plaintext []byte
 	peerKey   bool            // the packet was decrypted with a peer prekey
@@ -86,6 +87,9 @@ func (in *incoming) run(ctx context.Context, raw wire.Value) error {
 		return drop(d.Err())
 	case !d.Passes:
 		return in.receiveCandidate(ctx)
+	}
+	if err := in.followRecovery(ctx); err != nil {
+		return err
 	}
 	behind, err := in.refreshPin(ctx) // 3
 	if err != nil {

@@ -48,7 +48,7 @@ func (c *call) lookup(ctx context.Context) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	found, err := c.endpoint.Lookup(ctx, id)
+	found, err := c.endpoint.LookupEverywhere(ctx, id)
 	if err != nil {
 		return result{}, err
 	}

@@ -59,7 +59,8 @@ type Directory struct {
 	net         Net
 	onNewPermit func(*store.Tx, NewPermit, int64) error
 
-	unknown LookupTimes // the lookups that found no descriptor
+	unknown  LookupTimes // the lookups that found no descriptor
+	searched LookupTimes // see ClaimSearch
 
 	// Caches of parsed and verified rows.
 	logs    parseCache[wire.Value]

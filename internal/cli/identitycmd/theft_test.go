@@ -111,3 +111,21 @@ func TestRecoveryAdviceWorksForClosedContacts(t *testing.T) {
 	x.inviteBob(x.fresh)
 	x.wantOnlyTheOwner()
 }
+
+func TestContactFollowsARecoveryAfterTheThiefHasMoved(t *testing.T) {
+	t.Parallel()
+	for _, way := range []string{"notice", "lookup"} {
+		t.Run(way, func(t *testing.T) {
+			x := newTheft(t)
+			x.restoreBackup()
+			x.moveAndRenew()
+			x.fresh.Must(recovering(x.stolen)...)
+
+			if way == "lookup" {
+				x.bob.Says(apperr.ExitOK, `"recovered"`, "lookup", x.annID, "--json")
+			}
+			x.bob.Must("pull")
+			x.wantOnlyTheOwner()
+		})
+	}
+}

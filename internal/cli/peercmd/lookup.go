@@ -23,6 +23,7 @@ func NewLookupCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Fetch and verify a peer's keys and card",
 		Long: `Fetch and verify a peer's descriptor and card, and pin its key event log.
 Pinning stores the log, so that later keys are accepted only if they follow it.
+For a known peer, the command asks all its relays and yours for newer keys.
 
 PEER is a handle (@name@host), a name that you gave the peer, an ACE ID, or the
 first 12 or more digits of a known peer's ID. With several peers, --json prints
@@ -59,7 +60,7 @@ func runLookup(ctx context.Context, a *command.Invocation, typedPeers []string) 
 		if err != nil {
 			return err
 		}
-		found, err := s.Endpoint().Lookup(ctx, id)
+		found, err := s.Endpoint().LookupEverywhere(ctx, id)
 		if err != nil {
 			return err
 		}
