@@ -25,14 +25,21 @@ func (h *Host) Review(ctx context.Context, s service.Service, text string) error
 	if !service.Installed(s) {
 		return nil
 	}
-	old, next := service.Read(s), s.Parse(text)
+
+	old := service.Read(s)
+	next := s.Parse(text)
 	for _, change := range old.Changes(next) {
 		h.App.Say("for %s, this %s", s.Role.Title(), change)
 	}
-	if old.Handler() == "" || next.Handler() != "" {
+
+	losesHandler := old.Handler() != "" && next.Handler() == ""
+	if !losesHandler {
 		return nil
 	}
-	return apperr.SetHint(h.confirmNoHandler(ctx, old.Handler()), "nothing was changed; to restart the service with its handler, run ace service renew")
+	if err := h.confirmNoHandler(ctx, old.Handler()); err != nil {
+		return apperr.SetHint(err, "nothing was changed; to restart the service with its handler, run ace service renew")
+	}
+	return nil
 }
 
 // confirmNoHandler asks a person before a handler is removed. A script gets a warning.
@@ -58,38 +65,58 @@ type Change struct {
 // Apply installs a definition, starts the service and waits until it is ready. If it
 // does not start, Apply restores the previous definition.
 func (h *Host) Apply(ctx context.Context, c Change) error {
-	s := c.Service
 	if err := c.checkConflicts(ctx); err != nil {
 		return err
 	}
+
+	s := c.Service
 	previous := service.Save(s, c.Before)
-	err := service.Define(s, c.Text)
-	if err == nil && c.Takeover != nil {
-		err = c.Takeover(ctx)
+	if err := c.start(ctx); err != nil {
+		h.rollBack(ctx, s, previous)
+		return ManagerError(fmt.Errorf("%s did not start: %w", s.Role.Title(), err), "see why: "+s.Logs())
 	}
-	if err == nil {
-		err = s.Start(ctx)
+	return nil
+}
+
+// start writes the new definition, starts the service and waits until it is ready.
+func (c Change) start(ctx context.Context) error {
+	if err := service.Define(c.Service, c.Text); err != nil {
+		return err
 	}
-	if err == nil {
-		err = awaitService(ctx, s)
+	if c.Takeover != nil {
+		if err := c.Takeover(ctx); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		return nil
+
+	if err := c.Service.Start(ctx); err != nil {
+		return err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RestartTimeout(s)) // ctx may have expired
+	return awaitService(ctx, c.Service)
+}
+
+// rollBack restores the previous service after a failed start, even if ctx has expired.
+func (h *Host) rollBack(ctx context.Context, s service.Service, previous service.Snapshot) {
+	ctx, cancel := restartContext(ctx, s)
 	defer cancel()
-	tried, failed := previous.Restore(ctx)
+
+	restored, err := previous.Restore(ctx)
 	switch {
-	case failed != nil:
-		h.App.Warn("the previous service could not be restored: %v", failed)
-	case tried:
+	case err != nil:
+		h.App.Warn("the previous service could not be restored: %v", err)
+	case restored:
 		h.App.Warn("the new service did not start, so the previous one was restored")
-	case s.Role == service.RoleRelay && !previous.Installed(): // its retries would compete with a start by hand
+	case s.Role == service.RoleRelay && !previous.Installed():
+		// The manager's retries would compete with a relay that is started by hand.
 		if err := s.Uninstall(ctx); err != nil {
 			h.App.Warn("the service could not be removed: %v", err)
 		}
 	}
-	return ManagerError(fmt.Errorf("%s did not start: %w", s.Role.Title(), err), "see why: "+s.Logs())
+}
+
+// restartContext returns a context that lasts for one restart, even if ctx is cancelled.
+func restartContext(ctx context.Context, s service.Service) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), RestartTimeout(s))
 }
 
 // RestartTimeout returns the time to stop a service and to start it again.
@@ -97,37 +124,54 @@ func RestartTimeout(s service.Service) time.Duration { return s.StopTimeout() + 
 
 // checkConflicts fails if another process has the port or the role that the service needs.
 func (c Change) checkConflicts(ctx context.Context) error {
-	s, held := c.Service, c.Held
+	s := c.Service
+
 	// The lock of another listener would look like the service's own.
 	if s.Role == service.RoleListener && c.Before.Phase == service.Stopped {
 		if holder := s.Listener(); holder != nil {
-			return ManagerError(fmt.Errorf("%q (pid %d) is already listening for %s", holder.Command, holder.PID, s.Identity),
-				"stop that listener, then run the command again")
+			cause := fmt.Errorf("%q (pid %d) is already listening for %s", holder.Command, holder.PID, s.Identity)
+			return ManagerError(cause, "stop that listener, then run the command again")
 		}
 	}
-	next := s.Parse(c.Text).Addresses()
-	if c.Before.Phase == service.Running || c.Before.Phase == service.Starting {
-		if held = service.Read(s).Addresses(); !service.Installed(s) {
-			held = next // the file was deleted, so the ports are unknown
+
+	held := c.Held
+	if isActive(c.Before) {
+		if !service.Installed(s) {
+			return nil // the file was deleted, so any busy port may be the service's own
 		}
+		held = service.Read(s).Addresses()
 	}
-	for _, address := range next {
-		if !slices.ContainsFunc(held, address.SamePort) && address.Busy(ctx) {
-			return ManagerError(fmt.Errorf("%s cannot listen at %s, because another program does", s.Role.Title(), address.Location),
-				"stop that program, or choose another port with "+address.Flag)
+
+	for _, address := range s.Parse(c.Text).Addresses() {
+		isHeld := slices.ContainsFunc(held, address.SamePort)
+		if !isHeld && address.Busy(ctx) {
+			cause := fmt.Errorf("%s cannot listen at %s, because another program does", s.Role.Title(), address.Location)
+			return ManagerError(cause, "stop that program, or choose another port with "+address.Flag)
 		}
 	}
 	return nil
+}
+
+// isActive reports whether a service is running or starting.
+func isActive(state service.State) bool {
+	return state.Phase == service.Running || state.Phase == service.Starting
 }
 
 // awaitService waits while a service is starting, and fails unless it then runs.
 func awaitService(ctx context.Context, s service.Service) error {
 	for {
 		state, err := s.State(ctx)
-		if err != nil || state.Phase == service.Running {
+		if err != nil {
 			return err
 		}
-		if state.Phase != service.Starting || backoff.Sleep(ctx, startPoll) != nil {
+		if state.Phase == service.Running {
+			return nil
+		}
+		if state.Phase != service.Starting {
+			return errors.New(state.Problem(s.Role))
+		}
+
+		if err := backoff.Sleep(ctx, startPoll); err != nil {
 			return errors.New(state.Problem(s.Role))
 		}
 	}

@@ -11,25 +11,35 @@ import (
 // reaches relays in the same way as this one. omits starts the warning about a variable
 // that is left out, as in "the unit omits".
 func (h *Host) NetworkVariables(omits string) ([]string, error) {
-	variables, err := h.certificateVariables()
-	return append(variables, h.proxyVariables(omits)...), err
+	proxies := h.proxyVariables(omits)
+	certificates, err := h.certificateVariables()
+	if err != nil {
+		return nil, err
+	}
+	return append(certificates, proxies...), nil
 }
 
 // certificateVariables returns the variables that name certificate authorities,
 // with absolute paths.
-func (h *Host) certificateVariables() (variables []string, err error) {
+func (h *Host) certificateVariables() ([]string, error) {
+	var variables []string
 	for _, name := range []string{"SSL_CERT_FILE", "SSL_CERT_DIR"} {
-		paths := []string{h.Getenv(name)}
-		if paths[0] == "" {
+		value := h.Getenv(name)
+		if value == "" {
 			continue
 		}
+
+		paths := []string{value}
 		if name == "SSL_CERT_DIR" {
-			paths = filepath.SplitList(paths[0])
+			paths = filepath.SplitList(value)
 		}
-		for i := range paths {
-			if paths[i], err = filepath.Abs(paths[i]); err != nil {
+
+		for i, path := range paths {
+			abs, err := filepath.Abs(path)
+			if err != nil {
 				return nil, apperr.Usagef("%s: %v", name, err)
 			}
+			paths[i] = abs
 		}
 		variables = append(variables, name+"="+strings.Join(paths, ":"))
 	}
@@ -38,17 +48,22 @@ func (h *Host) certificateVariables() (variables []string, err error) {
 
 // proxyVariables returns the proxy variables, unless they contain credentials:
 // other users can read a unit's environment, and a client's settings get shared.
-func (h *Host) proxyVariables(omits string) (variables []string) {
+func (h *Host) proxyVariables(omits string) []string {
+	var variables []string
 	for _, name := range []string{"HTTPS_PROXY", "https_proxy", "NO_PROXY", "no_proxy"} {
-		switch value := h.Getenv(name); {
-		case strings.Contains(value, "@"):
+		value := h.Getenv(name)
+		if value == "" {
+			continue
+		}
+
+		hasCredentials := strings.Contains(value, "@")
+		if hasCredentials {
 			if h.App.Config().Network.Proxy == "" {
 				h.App.Warn("%s %s because it contains credentials; set network.proxy instead: ace config edit", omits, name)
 			}
 			return nil
-		case value != "":
-			variables = append(variables, name+"="+value)
 		}
+		variables = append(variables, name+"="+value)
 	}
 	return variables
 }

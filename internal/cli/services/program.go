@@ -17,6 +17,7 @@ func Program() (string, error) {
 	if err != nil {
 		return "", fault.Wrap(fault.StorageFailed, err)
 	}
+
 	self, _ := os.Stat(running) // nil matches no file
 	for _, name := range []string{"ace", os.Args[0]} {
 		path, err := exec.LookPath(name)

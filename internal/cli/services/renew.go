@@ -31,14 +31,18 @@ func (r RenewedServices) Render(p *view.Page) {
 	if len(r.Services) == 0 {
 		p.Say("no service is installed, so there is nothing to renew")
 	}
+
 	for _, s := range r.Services {
-		owner, outcome := "in "+s.Data, "restarted"
+		owner := "in " + s.Data
 		if s.Identity != nil {
 			owner = "of " + *s.Identity
 		}
+
+		outcome := "restarted"
 		if s.Problem != nil {
 			outcome = "failed"
 		}
+
 		if p.TTY {
 			p.Row(service.Role(s.Service).Title()+" "+owner, outcome)
 		} else {
@@ -47,19 +51,22 @@ func (r RenewedServices) Render(p *view.Page) {
 	}
 }
 
-// RenewListener updates and restarts an identity's listener. It keeps the program too.
+// RenewListener updates and restarts an identity's listener. The service keeps its path of ace.
 func (h *Host) RenewListener(ctx context.Context, id *app.Identity) (ServiceResult, error) {
 	s := h.Service(service.RoleListener, id.Name)
 	if !service.Installed(s) {
-		return ServiceResult{}, apperr.SetHint(apperr.Usagef("%s has no service to renew", id.Name), "run %s", h.App.CommandLine(id.Name, "service install"))
+		err := apperr.Usagef("%s has no service to renew", id.Name)
+		return ServiceResult{}, apperr.SetHint(err, "run %s", h.App.CommandLine(id.Name, "service install"))
 	}
-	c, err := h.planRenewal(ctx, s, "")
+
+	change, err := h.planRenewal(ctx, s, "")
 	if err != nil {
 		return ServiceResult{}, err
 	}
+
 	limited, cancel := h.App.Deadline(ctx)
 	defer cancel()
-	if err := h.Apply(limited, c); err != nil {
+	if err := h.Apply(limited, change); err != nil {
 		return ServiceResult{}, err
 	}
 	return h.stateOf(ctx, s), nil
@@ -67,68 +74,96 @@ func (h *Host) RenewListener(ctx context.Context, id *app.Identity) (ServiceResu
 
 // RenewAll updates and restarts all services of the user with this program. A service that
 // fails does not keep the others from starting; the result then has its problem.
-func (h *Host) RenewAll(ctx context.Context) (r RenewedServices, err error) {
+func (h *Host) RenewAll(ctx context.Context) (RenewedServices, error) {
 	program, err := Program()
 	if err != nil {
-		return r, err
+		return RenewedServices{}, err
 	}
+
 	var changes []Change
 	for _, s := range h.user().Services() {
-		c, err := h.planRenewal(ctx, s, program)
+		change, err := h.planRenewal(ctx, s, program)
 		if err != nil {
-			return r, err
+			return RenewedServices{}, err
 		}
-		changes = append(changes, c)
+		changes = append(changes, change)
 	}
+
 	// An interruption from here on would leave services stopped.
 	h.CatchSignals()
 	ctx = context.WithoutCancel(ctx)
+
 	// The first service to start migrates its identity's store, which no older process may
 	// have open then.
-	for _, c := range changes {
-		if s := c.Service; s.Role != service.RoleRelay && c.Before.Phase != service.Stopped {
-			limited, cancel := context.WithTimeout(ctx, RestartTimeout(s))
-			_ = s.Stop(limited) // the start below stops it again, and reports a failure
-			cancel()
+	for _, change := range changes {
+		s := change.Service
+		if s.Role != service.RoleRelay && change.Before.Phase != service.Stopped {
+			_ = runUninterrupted(ctx, s, s.Stop) // the start below stops it again, and reports a failure
 		}
 	}
-	r.Services = []RenewedService{}
-	for _, c := range changes {
-		r.Services = append(r.Services, h.applyRenewal(ctx, c))
+
+	renewed := []RenewedService{}
+	for _, change := range changes {
+		renewed = append(renewed, h.applyRenewal(ctx, change))
 	}
-	return r, nil
+	return RenewedServices{Services: renewed}, nil
 }
 
-func (h *Host) planRenewal(ctx context.Context, s service.Service, program string) (c Change, err error) {
+// planRenewal returns the change that updates a service, and shows it to the user. If program
+// is "", the service keeps its path of ace.
+func (h *Host) planRenewal(ctx context.Context, s service.Service, program string) (Change, error) {
 	ctx, cancel := h.App.Deadline(ctx)
 	defer cancel()
-	c.Service = s
-	if c.Before, err = s.State(ctx); err != nil {
-		return c, ManagerError(fmt.Errorf("%s does not answer in this session", s.Kind()),
-			"run the command in a login session of this user, without su or sudo")
+
+	before, err := s.State(ctx)
+	if err != nil {
+		return Change{}, ManagerError(fmt.Errorf("%s does not answer in this session", s.Kind()), loginSessionHint)
 	}
-	d := service.Read(s)
-	c.Held = d.Addresses() // the manager retries a port that is busy
-	l := service.Listener{RunsProgram: h.runsProgram(s, d), Env: h.programVariables(), Umask: currentUmask()}
-	if c.Text, err = s.Renewed(service.Renewal{Program: program, Listener: l}); err != nil {
-		return c, err
+
+	installed := service.Read(s)
+	listener := service.Listener{
+		RunsProgram: h.runsProgram(s, installed),
+		Env:         h.programVariables(),
+		Umask:       currentUmask(),
 	}
-	return c, h.Review(ctx, s, c.Text)
+	text, err := s.Renewed(service.Renewal{Program: program, Listener: listener})
+	if err != nil {
+		return Change{}, err
+	}
+
+	if err := h.Review(ctx, s, text); err != nil {
+		return Change{}, err
+	}
+	return Change{
+		Service: s,
+		Before:  before,
+		Text:    text,
+		Held:    installed.Addresses(), // the manager retries a port that is busy
+	}, nil
 }
 
+// applyRenewal applies a change. A failure becomes a warning and the problem of the result.
 func (h *Host) applyRenewal(ctx context.Context, c Change) RenewedService {
 	s := c.Service
-	limited, cancel := context.WithTimeout(ctx, RestartTimeout(s))
+	limited, cancel := restartContext(ctx, s)
 	defer cancel()
-	err := h.Apply(limited, c)
+	failure := h.Apply(limited, c)
+
 	state := h.stateOf(ctx, s)
-	r := RenewedService{Service: string(s.Role), Identity: view.OrNull(s.Identity), Data: s.Data, Path: s.Path(), Running: state.Running}
-	if err != nil {
-		r.Problem = cmp.Or(state.Problem, new(apperr.NewReport(err, "").Message))
-		h.App.Warn("%s; %s", *r.Problem, h.repairAdvice(s))
+	result := RenewedService{
+		Service:  string(s.Role),
+		Identity: view.OrNull(s.Identity),
+		Data:     s.Data,
+		Path:     s.Path(),
+		Running:  state.Running,
+	}
+
+	if failure != nil {
+		result.Problem = cmp.Or(state.Problem, new(apperr.NewReport(failure, "").Message))
+		h.App.Warn("%s; %s", *result.Problem, h.repairAdvice(s))
 	}
 	if state.locked {
 		h.App.Warn("%s of %s is waiting for ace unlock", s.Role.Title(), s.Identity)
 	}
-	return r
+	return result
 }

@@ -52,62 +52,86 @@ func (r ServerResult) Render(p *view.Page) {
 	if !p.TTY {
 		p.Row("server", r.Server)
 	}
-	ServiceResult{
-		Identity: r.Identity, Manager: r.Manager, Installed: r.Installed, Running: r.Running, Problem: r.Problem,
-		Path: r.Path, Logs: r.Logs, Flags: r.Flags, Warnings: r.Warnings, role: service.Role(r.Server),
-	}.Render(p)
+
+	common := ServiceResult{
+		Identity:  r.Identity,
+		Manager:   r.Manager,
+		Installed: r.Installed,
+		Running:   r.Running,
+		Problem:   r.Problem,
+		Path:      r.Path,
+		Logs:      r.Logs,
+		Flags:     r.Flags,
+		Warnings:  r.Warnings,
+		role:      service.Role(r.Server),
+	}
+	common.Render(p)
 }
 
 // ServerState returns the state of a server's service.
-func (h *Host) ServerState(ctx context.Context, identity string, s Server) ServerResult {
-	r := h.stateOf(ctx, h.Service(service.Role(s.Name), identity))
+func (h *Host) ServerState(ctx context.Context, identity string, server Server) ServerResult {
+	r := h.stateOf(ctx, h.Service(service.Role(server.Name), identity))
 	if r.Installed && r.locked {
 		r.Problem = new("the server is waiting for " + h.App.CommandLine(identity, "unlock"))
-		r.Warnings = r.Warnings[1:] // the first one says the same
+		r.Warnings = r.Warnings[1:] // the first warning repeats the problem
 	}
+
 	return ServerResult{
-		Identity: identity, Server: s.Name, Manager: r.Manager, Installed: r.Installed, Running: r.Running, Problem: r.Problem,
-		Path: r.Path, Logs: r.Logs, Flags: r.Flags, Warnings: r.Warnings,
+		Identity:  identity,
+		Server:    server.Name,
+		Manager:   r.Manager,
+		Installed: r.Installed,
+		Running:   r.Running,
+		Problem:   r.Problem,
+		Path:      r.Path,
+		Logs:      r.Logs,
+		Flags:     r.Flags,
+		Warnings:  r.Warnings,
 	}
 }
 
 // InstallServer installs and starts the service of a server, with the given arguments.
-func (h *Host) InstallServer(ctx context.Context, id *app.Identity, s Server, arguments []string) error {
+func (h *Host) InstallServer(ctx context.Context, id *app.Identity, server Server, arguments []string) error {
 	l, err := h.NewListener(id, nil)
 	if err != nil {
 		return err
 	}
-	l.Server, l.Options = s.Command, arguments
-	m := h.Service(service.Role(s.Name), id.Name)
-	if !h.managerAnswers(ctx, m) {
-		words := slices.Concat(s.Command, arguments)
+	l.Server = server.Command
+	l.Options = arguments
+
+	s := h.Service(service.Role(server.Name), id.Name)
+	if !h.managerAnswers(ctx, s) {
+		words := slices.Concat(server.Command, arguments)
 		for i := range words {
 			words[i] = view.ShellQuote(words[i])
 		}
 		return ManagerError(errors.New("neither systemd nor launchd runs services for you here"),
 			"have your supervisor or container run: "+h.App.CommandLine(id.Name, strings.Join(words, " ")))
 	}
+
 	if err := h.checkUnattended(ctx, id); err != nil {
 		return err
 	}
 	if err := h.checkServicePassphrase(ctx, id); err != nil {
 		return err
 	}
-	return h.install(ctx, m, l)
+	return h.install(ctx, s, l)
 }
 
 // UninstallServer stops and removes the service of a server. It fails, and changes nothing,
 // if the service may be running and cannot be stopped.
-func (h *Host) UninstallServer(ctx context.Context, identity string, s Server) error {
-	m := h.Service(service.Role(s.Name), identity)
-	switch state, err := m.State(ctx); {
-	case !service.Installed(m) && state.Phase == service.Stopped:
-		return nil
-	case err != nil:
-		return ManagerError(fmt.Errorf("%s does not answer in this session, so the server cannot be stopped", m.Kind()),
-			"run the command in a login session of this user, without su or sudo")
+func (h *Host) UninstallServer(ctx context.Context, identity string, server Server) error {
+	s := h.Service(service.Role(server.Name), identity)
+	state, err := s.State(ctx)
+	if isAbsent(s, state) {
+		return nil // there is nothing to stop, so the manager need not answer
 	}
-	if err := m.Uninstall(ctx); err != nil {
+	if err != nil {
+		cause := fmt.Errorf("%s does not answer in this session, so the server cannot be stopped", s.Kind())
+		return ManagerError(cause, loginSessionHint)
+	}
+
+	if err := s.Uninstall(ctx); err != nil {
 		return ManagerError(err, "run the command again")
 	}
 	return nil
@@ -121,43 +145,54 @@ const unlockPoll = time.Second
 func (h *Host) AwaitUnlock(ctx context.Context, manager systemd.Manager, cause error) error {
 	h.App.Warn("%v; %s", cause, service.LockedStatus)
 	manager.Notify("READY=1\nSTATUS=" + service.LockedStatus) // otherwise the start times out
-	for locked := true; locked; {
+
+	for {
 		manager.Notify("WATCHDOG=1")
-		if backoff.Sleep(ctx, unlockPoll) != nil {
+		if err := backoff.Sleep(ctx, unlockPoll); err != nil {
 			return context.Cause(ctx)
 		}
+
 		id, err := h.App.CurrentIdentity()
-		locked = err == nil && h.App.UnlockWouldHelp(id) // opening reports the error
+		if err != nil {
+			return nil // the caller gets this error when it opens the identity
+		}
+		if !h.App.UnlockWouldHelp(id) {
+			return nil
+		}
 	}
-	return nil
 }
 
 // RestartToWait returns the error of a service whose new keys are locked. Its status makes
 // systemd start the service again, which then waits.
 func RestartToWait(err error) error {
-	return apperr.SetHint(&apperr.StatusError{Status: apperr.ExitLocal, Code: string(fault.IdentityUnavailable), Err: err},
-		"the keys have changed, so the service restarts and waits for ace unlock")
+	restart := &apperr.StatusError{Status: apperr.ExitLocal, Code: string(fault.IdentityUnavailable), Err: err}
+	return apperr.SetHint(restart, "the keys have changed, so the service restarts and waits for ace unlock")
 }
 
 // RunServer opens the identity and calls run, which calls ready once it listens. Under
 // systemd, it first waits for ace unlock if the keys need that.
 func (h *Host) RunServer(ctx context.Context, run func(s *app.Session, ready func()) error) error {
-	manager, open := systemd.Connect(h.App.Options.Process.TakeEnv), h.App.OpenOnline
-	if manager.Socket != "" {
+	manager := systemd.Connect(h.App.Options.Process.TakeEnv)
+	underSystemd := manager.Socket != ""
+	open := h.App.OpenOnline
+	if underSystemd {
 		open = h.App.Unattended(open)
 	}
-	waits := func(err error) bool { return manager.Socket != "" && app.NeedsUnlock(err) }
-	s, err := open(ctx)
-	for ; waits(err); s, err = open(ctx) {
-		if h.AwaitUnlock(ctx, manager, err) != nil {
-			return nil // systemd stops a service that is waiting
+
+	session, err := open(ctx)
+	for underSystemd && app.NeedsUnlock(err) {
+		if stopped := h.AwaitUnlock(ctx, manager, err); stopped != nil {
+			return nil // systemd has stopped the waiting service, which is no failure
 		}
+		session, err = open(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	defer s.Close()
-	if err = run(s, func() { manager.Notify("READY=1\nSTATUS=serving") }); waits(err) {
+	defer session.Close()
+
+	err = run(session, func() { manager.Notify("READY=1\nSTATUS=serving") })
+	if underSystemd && app.NeedsUnlock(err) {
 		return RestartToWait(err)
 	}
 	return RestartIfBusy(manager, err)

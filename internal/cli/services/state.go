@@ -43,22 +43,24 @@ func (w ServiceWarning) String() string { return w.Problem + "; " + w.Advice }
 
 // Render writes the state, or the line for cron.
 func (r ServiceResult) Render(p *view.Page) {
-	switch {
-	case r.Cron != nil:
+	if r.Cron != nil {
 		p.Say("neither systemd nor launchd runs services for you here; instead, add this line with crontab -e:")
 		fmt.Fprintln(p.W, *r.Cron)
 		return
-	case p.TTY:
+	}
+
+	if p.TTY {
 		p.Line("%s.", view.Capitalize(r.summary()))
 		if r.Flags != "" {
 			p.Row("flags", r.Flags)
 		}
-	default:
+	} else {
 		p.Row("identity", r.Identity)
 		p.Row("manager", view.OrDash(r.Manager))
 		p.Row("installed", view.YesNo(r.Installed))
 		p.Row("running", view.YesNo(r.Running))
 	}
+
 	if r.Installed {
 		p.Row("file", *r.Path)
 		p.Row("logs", *r.Logs)
@@ -88,22 +90,37 @@ func (h *Host) ListenerState(ctx context.Context, identity string) ServiceResult
 	return h.stateOf(ctx, h.Service(service.RoleListener, identity))
 }
 
+// stateOf returns as much of a service's state as this session can see.
 func (h *Host) stateOf(ctx context.Context, s service.Service) ServiceResult {
 	ctx, cancel := h.App.Deadline(ctx)
 	defer cancel()
+
 	state, err := s.State(ctx)
-	r := ServiceResult{Identity: s.Identity, Installed: service.Installed(s), role: s.Role, locked: state.Locked}
-	if r.Installed {
-		d := service.Read(s)
-		r.Path, r.Logs, r.Flags, r.Warnings = new(s.Path()), new(s.Logs()), d.Flags(), h.serviceWarnings(s, d, state)
+	managerAnswers := err == nil
+
+	r := ServiceResult{
+		Identity:  s.Identity,
+		Installed: service.Installed(s),
+		role:      s.Role,
+		locked:    state.Locked,
 	}
+	if managerAnswers {
+		r.Manager = new(s.Kind())
+		r.Running = state.Phase == service.Running
+	}
+	if !r.Installed {
+		return r
+	}
+
+	definition := service.Read(s)
+	r.Path = new(s.Path())
+	r.Logs = new(s.Logs())
+	r.Flags = definition.Flags()
+	r.Warnings = h.serviceWarnings(s, definition, state)
+
 	switch {
-	case err == nil:
-		r.Manager, r.Running = new(s.Kind()), state.Phase == service.Running
-		if r.Installed {
-			r.Problem = view.OrNull(state.Problem(s.Role) + busyPort(ctx, s, state))
-		}
-	case !r.Installed:
+	case managerAnswers:
+		r.Problem = view.OrNull(state.Problem(s.Role) + busyPort(ctx, s, state))
 	case s.Ready(ctx): // a session without a bus, such as sudo, sees only the process
 		r.Running = true
 	default:
@@ -114,9 +131,10 @@ func (h *Host) stateOf(ctx context.Context, s service.Service) ServiceResult {
 
 // busyPort names an address that keeps a service from starting, or returns "".
 func busyPort(ctx context.Context, s service.Service, state service.State) string {
-	if state.Phase == service.Running || state.Phase == service.Starting {
+	if isActive(state) {
 		return ""
 	}
+
 	for _, address := range service.Read(s).Addresses() {
 		if address.Busy(ctx) {
 			return ", and another program listens at " + termtext.Line(address.Location)
@@ -126,31 +144,39 @@ func busyPort(ctx context.Context, s service.Service, state service.State) strin
 }
 
 // serviceWarnings checks an installed service.
-func (h *Host) serviceWarnings(s service.Service, d service.Definition, state service.State) (warnings []ServiceWarning) {
+func (h *Host) serviceWarnings(s service.Service, d service.Definition, state service.State) []ServiceWarning {
 	const renew = "run ace service renew"
-	add := func(advice, format string, args ...any) {
-		warnings = append(warnings, ServiceWarning{fmt.Sprintf(format, args...), advice})
-	}
 	title := s.Role.Title()
-	if state.Locked {
-		add("run "+h.App.CommandLine(s.Identity, "unlock"), "%s is waiting for ace unlock, and receives nothing until then", title)
+
+	var warnings []ServiceWarning
+	warn := func(problem, advice string) {
+		warnings = append(warnings, ServiceWarning{Problem: problem, Advice: advice})
+	}
+
+	if state.Locked { // ServerState expects this warning first
+		advice := "run " + h.App.CommandLine(s.Identity, "unlock")
+		warn(title+" is waiting for ace unlock, and receives nothing until then", advice)
 	}
 	if state.Disabled {
-		add(renew, "%s is disabled, so it does not start at the next login", title)
+		warn(title+" is disabled, so it does not start at the next login", renew)
 	}
+
 	current, _ := Program() // an unknown program matches no file
 	if why := d.Outdated(state, current); why != "" {
-		add(renew, "%s %s", title, why)
+		warn(title+" "+why, renew)
 	}
 	if d.Sandboxed && h.runsProgram(s, d) {
-		add(renew, "the sandbox of %s confines your handler or passphrase command", title)
+		warn("the sandbox of "+title+" confines your handler or passphrase command", renew)
 	}
-	if _, err := os.Stat(d.Dir); filepath.IsAbs(d.Dir) && errors.Is(err, os.ErrNotExist) {
+
+	_, err := os.Stat(d.Dir)
+	folderIsMissing := filepath.IsAbs(d.Dir) && errors.Is(err, os.ErrNotExist)
+	if folderIsMissing {
 		advice := "restore it, or run " + h.serviceCommand(s, "install") + " with the same flags in another folder"
 		if d.NeedsDir {
 			advice += "; to start without it, " + renew
 		}
-		add(advice, "the working folder of %s is missing: %s", title, termtext.Line(d.Dir))
+		warn("the working folder of "+title+" is missing: "+termtext.Line(d.Dir), advice)
 	}
 	return warnings
 }
@@ -160,6 +186,7 @@ func (h *Host) serviceCommand(s service.Service, verb string) string {
 	if s.Role == service.RoleRelay {
 		return "ace relay " + verb + " --data " + view.ShellQuote(s.Data)
 	}
+
 	args := "service " + verb
 	if s.Role != service.RoleListener {
 		args += " " + string(s.Role)
@@ -177,22 +204,34 @@ func (h *Host) inDataDir(s service.Service) bool {
 
 // runsProgram reports whether an installed service runs a handler or a passphrase command.
 func (h *Host) runsProgram(s service.Service, d service.Definition) bool {
-	return d.RunsProgram() || !d.HasOwnSource() && h.inDataDir(s) && len(h.App.ConfiguredSource(s.Identity).Command) > 0
+	if d.RunsProgram() {
+		return true
+	}
+
+	usesConfiguredSource := !d.HasOwnSource() && h.inDataDir(s)
+	return usesConfiguredSource && len(h.App.ConfiguredSource(s.Identity).Command) > 0
 }
 
 // Installed returns the installed services of an identity, and the user's relays. The identity
 // may be "". It runs no program.
 func (h *Host) Installed(identity string) []service.Service {
-	all := slices.DeleteFunc(h.user().Services(), func(s service.Service) bool {
-		return s.Role != service.RoleRelay && (s.Identity != identity || !h.inDataDir(s))
-	})
-	for _, role := range []service.Role{service.RoleListener, service.RoleAPI, service.RoleWeb} { // their files may have been edited
-		s := h.Service(role, identity)
-		if service.Installed(s) && !slices.ContainsFunc(all, func(o service.Service) bool { return o.Path() == s.Path() }) {
-			all = append(all, s)
+	var found []service.Service
+	for _, s := range h.user().Services() {
+		belongsToIdentity := s.Identity == identity && h.inDataDir(s)
+		if belongsToIdentity || s.Role == service.RoleRelay {
+			found = append(found, s)
 		}
 	}
-	return all
+
+	// The list above can miss a file that was edited, so look up the usual paths too.
+	for _, role := range []service.Role{service.RoleListener, service.RoleAPI, service.RoleWeb} {
+		s := h.Service(role, identity)
+		samePath := func(other service.Service) bool { return other.Path() == s.Path() }
+		if service.Installed(s) && !slices.ContainsFunc(found, samePath) {
+			found = append(found, s)
+		}
+	}
+	return found
 }
 
 // Findings reports each service of [Host.Installed] that is not running, runs an
@@ -201,7 +240,7 @@ func (h *Host) Findings(ctx context.Context, identity string) (findings []Servic
 	for _, s := range h.Installed(identity) {
 		r := h.stateOf(ctx, s)
 		if r.Problem != nil {
-			findings = append(findings, ServiceWarning{*r.Problem, h.repairAdvice(s)})
+			findings = append(findings, ServiceWarning{Problem: *r.Problem, Advice: h.repairAdvice(s)})
 		}
 		findings = append(findings, r.Warnings...)
 	}
