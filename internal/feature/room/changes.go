@@ -22,8 +22,8 @@ func (tx txn) carriedBy(m feature.Message) txn {
 func (tx txn) changeTime() int64 { return cmp.Or(tx.sentAt, tx.Now) }
 
 // noteDepartures calls [txn.recordDeparture] while the tables still list the members.
-func (tx txn) noteDepartures(before, after *roster.State) error {
-	for _, c := range after.Last.Changes {
+func (tx txn) noteDepartures(before *roster.State, after *roster.Outcome) error {
+	for _, c := range after.Changes {
 		if c.Ends() && before.Status == roster.Joined {
 			if err := tx.recordDeparture(after.Room, c.Before.ACEID); err != nil {
 				return err
@@ -34,8 +34,8 @@ func (tx txn) noteDepartures(before, after *roster.State) error {
 }
 
 // followChanges acts on the changes after they are stored.
-func (tx txn) followChanges(before, after *roster.State) error {
-	for _, c := range after.Last.Changes {
+func (tx txn) followChanges(before *roster.State, after *roster.Outcome) error {
+	for _, c := range after.Changes {
 		err := tx.addToTimeline(before, after, c)
 		switch {
 		case err != nil:
@@ -50,7 +50,7 @@ func (tx txn) followChanges(before, after *roster.State) error {
 			return err
 		}
 	}
-	if after.Last.Entered {
+	if after.Entered {
 		room, err := tx.state().Room(after.Room)
 		if err == nil {
 			err = tx.posts().JudgeEarlyPosts(room)
@@ -59,7 +59,7 @@ func (tx txn) followChanges(before, after *roster.State) error {
 			return err
 		}
 	}
-	if after.Last.Admitted || !slices.ContainsFunc(after.Last.Changes, roster.Change.Begins) {
+	if after.Admitted || !slices.ContainsFunc(after.Changes, roster.Change.Begins) {
 		return nil
 	}
 	return tx.posts().CatchUp() // the receipts that follow this message may release the content of a file
@@ -75,18 +75,18 @@ func (tx txn) onNewOwner(before *roster.State, owner string) error {
 }
 
 // onArrival prepares the contact with a member. Rejections from an earlier membership no longer count.
-func (tx txn) onArrival(s *roster.State, peer string) error {
-	if s.Last.Admitted && peer == tx.self { // the creator of a room
+func (tx txn) onArrival(after *roster.Outcome, peer string) error {
+	if after.Admitted && peer == tx.self { // the creator of a room
 		return nil
 	}
-	err := tx.Run("UPDATE room_member SET introduce_at = ?1, rejected_at = ?1 WHERE room = ?2 AND peer = ?3", tx.Now, s.Room, peer)
+	err := tx.Run("UPDATE room_member SET introduce_at = ?1, rejected_at = ?1 WHERE room = ?2 AND peer = ?3", tx.Now, after.Room, peer)
 	if err == nil {
-		err = tx.posts().AdoptPosts(s.Room, peer)
+		err = tx.posts().AdoptPosts(after.Room, peer)
 	}
-	if err != nil || s.Last.Admitted {
+	if err != nil || after.Admitted {
 		return err
 	}
-	return tx.posts().NoteJoin(s.Room, peer)
+	return tx.posts().NoteJoin(after.Room, peer)
 }
 
 // onDeparture stops what is queued for a former member, and has the contacts that rest on it reviewed.
@@ -104,7 +104,7 @@ func (tx txn) onDeparture(room, peer string) error {
 }
 
 // addToTimeline adds the entries for a change. The timeline starts with this identity's own join.
-func (tx txn) addToTimeline(before, after *roster.State, c roster.Change) error {
+func (tx txn) addToTimeline(before *roster.State, after *roster.Outcome, c roster.Change) error {
 	if c.Owner != "" {
 		e := Entry{Kind: EntryOwner, Member: c.Owner, At: tx.changeTime()}
 		if c.Unproven { // this protects the earlier posts
@@ -115,11 +115,11 @@ func (tx txn) addToTimeline(before, after *roster.State, c roster.Change) error 
 	m, wasPresent := c.After, c.Before.ACEID != "" && !c.Before.Gone
 	joins := m.ACEID != "" && !wasPresent && (m.Joined > c.Before.Joined || !m.Gone)
 	if m.ACEID == tx.self {
-		joins = joins && !m.Gone && !after.Last.Admitted // the creator of a room does not join it
+		joins = joins && !m.Gone && !after.Admitted // the creator of a room does not join it
 	} else {
 		was, _ := before.Members.Find(tx.self)
 		own, _ := after.Members.Find(tx.self)
-		joins = joins && (before.Status == roster.Joined || after.Last.Entered) && m.Joined > cmp.Or(own.Joined, was.Joined)
+		joins = joins && (before.Status == roster.Joined || after.Entered) && m.Joined > cmp.Or(own.Joined, was.Joined)
 	}
 	if joins {
 		if err := tx.posts().AddChange(after.Room, Entry{Kind: EntryJoined, Member: m.ACEID, At: int64(m.JoinedAt)}); err != nil {

@@ -22,37 +22,49 @@ func (tx txn) apply(roomID string, e roster.Event) error {
 
 // applyTo applies an event to a loaded state, and updates s.
 func (tx txn) applyTo(s *roster.State, e roster.Event) error {
-	if err := tx.record(s, e); err != nil {
+	after, err := roster.Apply(*s, e, roster.Time(tx.Now))
+	if err != nil {
 		return err
 	}
-	return tx.reconcile(s)
+
+	if err := tx.save(s, &after); err != nil {
+		return err
+	}
+	if err := tx.reconcile(&after); err != nil {
+		return err
+	}
+
+	*s = after.State // reconcile may have updated relays
+	return nil
 }
 
-// record is applyTo for an event by which nothing becomes owed.
+// record is applyTo for an event that causes no notice.
 func (tx txn) record(s *roster.State, e roster.Event) error {
 	before := *s
 	after, err := roster.Apply(before, e, roster.Time(tx.Now))
 	if err != nil {
 		return err
 	}
-	*s = after
-	return tx.save(&before, s)
+
+	*s = after.State
+	return tx.save(&before, &after)
 }
 
 // taskOf has the kind of the task for each kind of notice.
 var taskOf = [...]string{roster.NoticeState: syncType, roster.NoticeDeparture: leaveType, roster.NoticeLeaves: passOnKind}
 
 // reconcile queues the notices that are owed after an event. No other code queues one.
-func (tx txn) reconcile(s *roster.State) error {
-	for _, peer := range s.Recipients() {
-		for _, n := range roster.Owed(s, peer) {
-			if err := tx.queueNotice(s.Room, peer, n); err != nil {
+func (tx txn) reconcile(after *roster.Outcome) error {
+	for _, peer := range after.Recipients() {
+		for _, n := range roster.Owed(after, peer) {
+			if err := tx.queueNotice(after.Room, peer, n); err != nil {
 				return err
 			}
 		}
 	}
-	if s.Last.Published && s.Owner == tx.self {
-		return tx.updateRelays(s)
+
+	if after.Published && after.Owner == tx.self {
+		return tx.updateRelays(&after.State)
 	}
 	return nil
 }

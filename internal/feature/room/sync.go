@@ -67,22 +67,22 @@ func (tx txn) onSync(from string, body syncBody) error {
 }
 
 // saveReceived stores the state after a message that may have a roster.
-func (tx txn) saveReceived(before, after *roster.State, from string, c consent) error {
-	if after.Last.UsedJoins {
+func (tx txn) saveReceived(before *roster.State, after *roster.Outcome, from string, c consent) error {
+	if after.UsedJoins {
 		if err := tx.useJoins(after.Room, c.joins); err != nil {
 			return err
 		}
 	}
-	if after.Last.Entered {
-		if err := tx.prepareEntry(before, after, c); err != nil {
+	if after.Entered {
+		if err := tx.prepareEntry(before, &after.State, c); err != nil {
 			return err
 		}
 	}
 	if err := tx.save(before, after); err != nil {
 		return err
 	}
-	if after.Last.Invitation != nil {
-		if err := tx.inviteByRoster(from, after.Last.Invitation); err != nil {
+	if after.Invitation != nil {
+		if err := tx.inviteByRoster(from, after.Invitation); err != nil {
 			return err
 		}
 	}

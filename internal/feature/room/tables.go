@@ -96,15 +96,25 @@ func (tx txn) loadMembers(id string) (roster.State, error) {
 }
 
 // save stores what an event has changed, and acts on the changes.
-func (tx txn) save(before, after *roster.State) error {
-	for _, step := range []func(txn, *roster.State, *roster.State) error{
-		txn.noteDepartures, txn.saveHead, txn.saveMembers, txn.savePeers, txn.saveStatements, txn.followChanges,
-	} {
-		if err := step(tx, before, after); err != nil {
-			return err
-		}
+func (tx txn) save(before *roster.State, after *roster.Outcome) error {
+	if err := tx.noteDepartures(before, after); err != nil {
+		return err
 	}
-	return nil
+
+	if err := tx.saveHead(before, &after.State); err != nil {
+		return err
+	}
+	if err := tx.saveMembers(after); err != nil {
+		return err
+	}
+	if err := tx.savePeers(before, &after.State); err != nil {
+		return err
+	}
+	if err := tx.saveStatements(before, &after.State); err != nil {
+		return err
+	}
+
+	return tx.followChanges(before, after)
 }
 
 func (tx txn) saveHead(before, after *roster.State) error {
@@ -120,8 +130,8 @@ func (tx txn) saveHead(before, after *roster.State) error {
 	return tx.saveAliases(after.Room)
 }
 
-func (tx txn) saveMembers(_, after *roster.State) error {
-	for _, c := range after.Last.Changes {
+func (tx txn) saveMembers(after *roster.Outcome) error {
+	for _, c := range after.Changes {
 		var err error
 		if m := c.After; m.ACEID != "" {
 			err = tx.Run(`INSERT INTO room_member (room, peer, name, relay, joined, joined_at, gone) VALUES (?, ?, ?, ?, ?, ?, ?)

@@ -33,22 +33,22 @@ func (s *State) Peer(aceID string) Peer {
 }
 
 // peer is Peer for a change. Nothing is kept about an identity without an entry.
-func (s *State) peer(aceID string) *Peer {
-	for i := range s.Peers {
-		if s.Peers[i].ACEID == aceID {
-			return &s.Peers[i]
+func (t *transition) peer(aceID string) *Peer {
+	for i := range t.Peers {
+		if t.Peers[i].ACEID == aceID {
+			return &t.Peers[i]
 		}
 	}
-	if s.Members.index(aceID) < 0 {
+	if t.Members.index(aceID) < 0 {
 		return &Peer{}
 	}
-	s.Peers = append(s.Peers, Peer{ACEID: aceID})
-	return &s.Peers[len(s.Peers)-1]
+	t.Peers = append(t.Peers, Peer{ACEID: aceID})
+	return &t.Peers[len(t.Peers)-1]
 }
 
 // assume records the version of a member, without a sync that states it.
-func (s *State) assume(aceID string, v Version) {
-	p := s.peer(aceID)
+func (t *transition) assume(aceID string, v Version) {
+	p := t.peer(aceID)
 	p.Version, p.Stated = v, ""
 }
 
@@ -60,47 +60,47 @@ type Sync struct {
 	Asks   bool
 }
 
-func (e Sync) apply(s *State) error {
-	unproven, err := s.receive(&e.Message)
+func (e Sync) apply(t *transition) error {
+	unproven, err := t.receive(&e.Message)
 	switch {
 	case err != nil:
 	case e.Digest == "": // the sender may lack the proof of this identity's departure
-		if unproven && s.Members.Has(e.From) && s.Peer(e.From).Dispute != OtherOwner {
-			s.peer(e.From).Dispute = OtherList
+		if unproven && t.Members.Has(e.From) && t.Peer(e.From).Dispute != OtherOwner {
+			t.peer(e.From).Dispute = OtherList
 		}
-	case s.Status != Joined:
-		s.peer(e.From).Version = e.Version // after a restore, it lacks transfers that it was known to have
-		s.declineTransfer(&e)
-		s.correctSender(&e.Message)
-		if s.recallSender(&e.Message) {
-			s.request(e.From, Notice{Kind: NoticeState, Replaces: true})
+	case t.Status != Joined:
+		t.peer(e.From).Version = e.Version // after a restore, it lacks transfers that it was known to have
+		t.declineTransfer(&e)
+		t.correctSender(&e.Message)
+		if t.recallSender(&e.Message) {
+			t.request(e.From, Notice{Kind: NoticeState, Replaces: true})
 		}
-	case s.Members.Has(e.From):
-		s.compare(&e, unproven)
-	case s.recallSender(&e.Message) || s.Members.index(e.From) >= 0:
-		s.request(e.From, Notice{Kind: NoticeState, Replaces: true})
+	case t.Members.Has(e.From):
+		t.compare(&e, unproven)
+	case t.recallSender(&e.Message) || t.Members.index(e.From) >= 0:
+		t.request(e.From, Notice{Kind: NoticeState, Replaces: true})
 	}
 	return err
 }
 
 // compare compares the state with that of a present member. The same two states are compared only once,
 // so the exchange ends even without agreement.
-func (s *State) compare(e *Sync, unproven bool) {
-	p, own := s.peer(e.From), s.digest()
+func (t *transition) compare(e *Sync, unproven bool) {
+	p, own := t.peer(e.From), t.digest()
 	differs, repeated := e.Digest != own, e.Digest == p.Stated && own == p.Told
 	switch {
-	case e.Owner != s.Owner && (e.Term == s.Term || p.Dispute == OtherOwner):
+	case e.Owner != t.Owner && (e.Term == t.Term || p.Dispute == OtherOwner):
 		p.Dispute = OtherOwner
 	// Any other member with an older version is only behind, and warns its own user.
-	case differs && unproven, differs && repeated && (e.Version == s.Version || e.Owner == e.From && e.Owner != s.Owner):
+	case differs && unproven, differs && repeated && (e.Version == t.Version || e.Owner == e.From && e.Owner != t.Owner):
 		p.Dispute = OtherList
 	default:
 		p.Dispute = NoDispute
 	}
-	p.Version, p.Stated, s.Unconfirmed = e.Version, e.Digest, false
+	p.Version, p.Stated, t.Unconfirmed = e.Version, e.Digest, false
 	p.Ask = p.Ask && !e.Asks // otherwise two members could keep asking each other
 	if e.Asks || differs && !repeated {
-		s.request(e.From, Notice{Kind: NoticeState, Replaces: true})
+		t.request(e.From, Notice{Kind: NoticeState, Replaces: true})
 	}
 }
 
@@ -111,24 +111,24 @@ type Heard struct {
 	Legacy bool // the sender has only the first profile
 }
 
-func (e Heard) apply(s *State) error {
+func (e Heard) apply(t *transition) error {
 	switch {
-	case s.Status != Joined || s.Members.index(e.From) < 0:
-	case !s.Members.Has(e.From):
-		s.request(e.From, Notice{Kind: NoticeState})
-	case e.Number == s.Number: // after a restore, the post may be as old as the backup
-		if s.Unconfirmed && !e.Legacy || s.hasPending() && s.Peer(e.From).Told != s.digest() {
-			s.request(e.From, Notice{Kind: NoticeState})
+	case t.Status != Joined || t.Members.index(e.From) < 0:
+	case !t.Members.Has(e.From):
+		t.request(e.From, Notice{Kind: NoticeState})
+	case e.Number == t.Number: // after a restore, the post may be as old as the backup
+		if t.Unconfirmed && !e.Legacy || t.hasPending() && t.Peer(e.From).Told != t.digest() {
+			t.request(e.From, Notice{Kind: NoticeState})
 		}
 	default:
 		assumed := Version{Number: e.Number}
-		if e.Number > s.Number {
-			assumed.Term = s.Term
+		if e.Number > t.Number {
+			assumed.Term = t.Term
 		}
-		if p := s.Peer(e.From); p.Number != e.Number || !p.after(s.Version) { // a post does not show a later term
-			s.assume(e.From, assumed)
+		if p := t.Peer(e.From); p.Number != e.Number || !p.after(t.Version) { // a post does not show a later term
+			t.assume(e.From, assumed)
 		}
-		s.request(s.comparesWith(e), Notice{Kind: NoticeState})
+		t.request(t.comparesWith(e), Notice{Kind: NoticeState})
 	}
 	return nil
 }
@@ -140,15 +140,15 @@ type Rejected struct {
 	Legacy bool // such a member could not end a dispute
 }
 
-func (e Rejected) apply(s *State) error {
-	if s.Status != Joined || !s.Members.Has(e.By) {
+func (e Rejected) apply(t *transition) error {
+	if t.Status != Joined || !t.Members.Has(e.By) {
 		return nil
 	}
-	p := s.peer(e.By)
+	p := t.peer(e.By)
 	if p.Version = (Version{}); !e.Legacy && p.Dispute == NoDispute {
 		p.Dispute = RejectedPost
 	}
-	s.request(e.By, Notice{Kind: NoticeState, Replaces: true}) // a sync in flight may not ask for an answer
+	t.request(e.By, Notice{Kind: NoticeState, Replaces: true}) // a sync in flight may not ask for an answer
 	return nil
 }
 
@@ -156,11 +156,11 @@ func (e Rejected) apply(s *State) error {
 // one that has caught up in the meantime has no other reason to say so.
 type Posted struct{}
 
-func (Posted) apply(s *State) error {
-	for i := range s.Peers {
-		if p := &s.Peers[i]; p.Dispute != NoDispute && s.Status == Joined && s.Members.Has(p.ACEID) {
+func (Posted) apply(t *transition) error {
+	for i := range t.Peers {
+		if p := &t.Peers[i]; p.Dispute != NoDispute && t.Status == Joined && t.Members.Has(p.ACEID) {
 			p.Ask = true
-			s.request(p.ACEID, Notice{Kind: NoticeState})
+			t.request(p.ACEID, Notice{Kind: NoticeState})
 		}
 	}
 	return nil
@@ -173,12 +173,12 @@ type Compare struct {
 	IfOther bool // only if the member is not known to have this version
 }
 
-func (e Compare) apply(s *State) error {
+func (e Compare) apply(t *transition) error {
 	if e.InFull {
-		s.assume(e.With, Version{})
+		t.assume(e.With, Version{})
 	}
-	if !e.IfOther || s.Peer(e.With).Version != s.Version {
-		s.request(e.With, Notice{Kind: NoticeState, Replaces: e.InFull})
+	if !e.IfOther || t.Peer(e.With).Version != t.Version {
+		t.request(e.With, Notice{Kind: NoticeState, Replaces: e.InFull})
 	}
 	return nil
 }
@@ -186,8 +186,8 @@ func (e Compare) apply(s *State) error {
 // Queued says that a [NoticeState] has got its content. Nothing becomes owed by it.
 type Queued struct{ To string }
 
-func (e Queued) apply(s *State) error {
-	s.peer(e.To).Told = s.currentDigest()
+func (e Queued) apply(t *transition) error {
+	t.peer(e.To).Told = t.currentDigest()
 	return nil
 }
 
@@ -195,10 +195,10 @@ func (e Queued) apply(s *State) error {
 // was sent; if it has not, it answers. Nothing becomes owed by it.
 type Delivered struct{ To string }
 
-func (e Delivered) apply(s *State) error {
-	p := s.peer(e.To)
-	if p.Ask = false; p.Told == s.currentDigest() && s.after(p.Version) {
-		p.Version = s.Version
+func (e Delivered) apply(t *transition) error {
+	p := t.peer(e.To)
+	if p.Ask = false; p.Told == t.currentDigest() && t.after(p.Version) {
+		p.Version = t.Version
 	}
 	return nil
 }

@@ -4,15 +4,15 @@ package roster
 // on. A leaver tells the members that it knows, and after an absence all of those may be gone themselves.
 //
 // The list of a former member does not change. A deleted room has none, so it takes only the sender's leave.
-func (s *State) holdLeaves(m *Message) {
+func (t *transition) holdLeaves(m *Message) {
 	for _, r := range m.Statements {
-		leaver, _ := s.Members.Find(r.Signer)
-		if s.Deleted && r.Signer == m.From {
+		leaver, _ := t.Members.Find(r.Signer)
+		if t.Deleted && r.Signer == m.From {
 			leaver = Member{ACEID: m.From}
 		}
-		if r.Kind == KindLeave && leaver.present() && r.Departure().Ends(leaver, s.Term) && s.endedBy(leaver) == nil && r.proven() {
-			s.hold(Held{Signed: r, Slot: SlotDeparture, Pending: true})
-			s.Last.newLeave = true
+		if r.Kind == KindLeave && leaver.present() && r.Departure().Ends(leaver, t.Term) && t.endedBy(leaver) == nil && r.proven() {
+			t.hold(Held{Signed: r, Slot: SlotDeparture, Pending: true})
+			t.newLeave = true
 		}
 	}
 }
@@ -30,24 +30,24 @@ func (s *State) mayOwn(peer string) bool {
 
 // correctSender answers a peer that still takes this identity for a member, unless that peer has invited
 // it again.
-func (s *State) correctSender(m *Message) {
-	if !m.Consent.Invited && s.Last.Invitation == nil && (s.DepartureOf(s.Self) != nil || s.Status == Left) {
-		s.request(m.From, Notice{Kind: NoticeDeparture, Replaces: true})
+func (t *transition) correctSender(m *Message) {
+	if !m.Consent.Invited && t.Invitation == nil && (t.DepartureOf(t.Self) != nil || t.Status == Left) {
+		t.request(m.From, Notice{Kind: NoticeDeparture, Replaces: true})
 	}
 }
 
 // declineTransfer turns this identity's departure into a leave if a sync names it as the owner of a later
 // term, so that rule 6 applies. That happens if the owner has lost the removal in a restore, or if this
 // identity has lost its second join in one.
-func (s *State) declineTransfer(e *Sync) {
-	held := s.DepartureOf(s.Self)
-	if e.Owner != s.Self || held == nil || held.Term >= e.Term {
+func (t *transition) declineTransfer(e *Sync) {
+	held := t.DepartureOf(t.Self)
+	if e.Owner != t.Self || held == nil || held.Term >= e.Term {
 		return
 	}
 	// The roster is not verified, so the leave must not end a membership that can still begin.
-	own, at := held.Members[0], s.Last.now
-	roster, listed := e.rosterWith(s.Self)
-	if m, _ := roster.Members.Find(s.Self); listed && !e.Consent.Open && m.Joined > own.Joined && Number(m.Joined) < at.number() {
+	own, at := held.Members[0], t.now
+	roster, listed := e.rosterWith(t.Self)
+	if m, _ := roster.Members.Find(t.Self); listed && !e.Consent.Open && m.Joined > own.Joined && Number(m.Joined) < at.number() {
 		own.Joined = m.Joined
 	} else if held.Kind == KindLeave {
 		return
@@ -55,21 +55,21 @@ func (s *State) declineTransfer(e *Sync) {
 	if e.Consent.Open {
 		at = 0 // the leave then ends only the membership that it names
 	}
-	leave := s.leave(held.Version, own, at)
+	leave := t.leave(held.Version, own, at)
 	leave.Pending = held.Pending
-	s.hold(leave)
+	t.hold(leave)
 }
 
 // recallSender lists the sender of a message as gone if this identity has admitted it, has lost that in a
 // restore, and has handed the room over without it. The sender then gets a removal like any former member.
-func (s *State) recallSender(m *Message) (recalled bool) {
+func (t *transition) recallSender(m *Message) (recalled bool) {
 	roster, listed := m.rosterWith(m.From)
-	if !listed || s.Members.index(m.From) >= 0 || roster.Signer != s.Self || roster.Term >= s.RosterTerm || !roster.proven() {
+	if !listed || t.Members.index(m.From) >= 0 || roster.Signer != t.Self || roster.Term >= t.RosterTerm || !roster.proven() {
 		return false
 	}
 	entry, _ := roster.Members.Find(m.From)
 	entry.Gone = true
-	s.merge(Members{entry})
+	t.merge(Members{entry})
 	return true
 }
 

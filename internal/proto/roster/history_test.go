@@ -99,7 +99,7 @@ func script(steps []step) string {
 // list from which a term starts, which undoes what a restored owner has changed in an earlier one.
 // A newcomer starts from the list of the identity that has admitted it.
 func (w *world) checkNobodyReturns(n *node) {
-	if n.Last.Entered {
+	if n.outcome.Entered {
 		n.seenGone = [people]seenGone{}
 	}
 	for _, m := range n.Members {

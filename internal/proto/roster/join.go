@@ -14,24 +14,24 @@ type Consent struct {
 
 // enterAsNewcomer handles a roster that lists this identity in a room to which it does not belong. A
 // newcomer trusts the identity that has admitted it. A roster that it has not asked for is an invitation.
-func (s *State) enterAsNewcomer(m *Message) {
-	roster, listed := m.rosterWith(s.Self)
-	own, _ := roster.Members.Find(s.Self)
-	if d, departed := s.ownDeparture(); !listed || departed && d.Ends(own, roster.Term) {
+func (t *transition) enterAsNewcomer(m *Message) {
+	roster, listed := m.rosterWith(t.Self)
+	own, _ := roster.Members.Find(t.Self)
+	if d, departed := t.ownDeparture(); !listed || departed && d.Ends(own, roster.Term) {
 		return // the sender has missed the departure
 	}
-	s.Last.UsedJoins = m.Consent.Joined
+	t.UsedJoins = m.Consent.Joined
 	if !m.Consent.Joined && !m.Consent.Accepted {
 		if m.Owner == m.From {
-			s.Last.Invitation = &roster.Statement
+			t.Invitation = &roster.Statement
 		}
 		return
 	}
-	formerOwner := s.Owner
-	*s = State{Self: s.Self, Room: s.Room, Status: Joined, Last: s.Last}
-	s.enter(roster)
-	if formerOwner != "" && formerOwner != s.Owner {
-		s.Last.Changes = append(s.Last.Changes, Change{Owner: s.Owner, Unproven: true})
+	formerOwner := t.Owner
+	t.State = State{Self: t.Self, Room: t.Room, Status: Joined}
+	t.enter(roster)
+	if formerOwner != "" && formerOwner != t.Owner {
+		t.Changes = append(t.Changes, Change{Owner: t.Owner, Unproven: true})
 	}
 }
 
@@ -47,44 +47,44 @@ func (s *State) ownDeparture() (Departure, bool) {
 
 // followConfirmedOwner handles a sender that claims a room which has another owner here. Its answer to a
 // join is only an invitation. It becomes the owner if a person has accepted its invitation.
-func (s *State) followConfirmedOwner(m *Message) (followed bool) {
-	roster, listed := m.rosterWith(s.Self)
-	if !listed || s.Status != Joined {
+func (t *transition) followConfirmedOwner(m *Message) (followed bool) {
+	roster, listed := m.rosterWith(t.Self)
+	if !listed || t.Status != Joined {
 		return false
 	}
-	s.Last.UsedJoins = m.Consent.Joined
+	t.UsedJoins = m.Consent.Joined
 	switch {
-	case m.Owner != m.From || roster.Signer != m.From || s.Owner == m.From:
+	case m.Owner != m.From || roster.Signer != m.From || t.Owner == m.From:
 	case m.Consent.Accepted:
-		s.enter(roster)
-		s.request(m.From, Notice{Kind: NoticeState, Replaces: true}) // it warns of this identity until then
+		t.enter(roster)
+		t.request(m.From, Notice{Kind: NoticeState, Replaces: true}) // it warns of this identity until then
 		return true
 	case m.Consent.Joined:
-		s.Last.Invitation = &roster.Statement
+		t.Invitation = &roster.Statement
 	}
 	return false
 }
 
 // enter follows the signer of a roster without a proof.
-func (s *State) enter(roster Signed) {
+func (t *transition) enter(roster Signed) {
 	if !roster.proven() {
 		roster.Proof = nil
 	}
-	s.Statements, s.Last.Entered = nil, true
-	for i := range s.Peers {
-		s.Peers[i].Dispute = NoDispute
+	t.Statements, t.Entered = nil, true
+	for i := range t.Peers {
+		t.Peers[i].Dispute = NoDispute
 	}
-	s.setOwner(roster.Signer, roster.Term)
-	s.startFrom(roster)
+	t.setOwner(roster.Signer, roster.Term)
+	t.startFrom(roster)
 }
 
 // holdEarlierTransfers holds the transfers from before this identity joined, which a trusted sender has
 // passed on. They change nothing here, but another member may need them.
-func (s *State) holdEarlierTransfers(m *Message) {
+func (t *transition) holdEarlierTransfers(m *Message) {
 	for _, r := range m.Statements {
 		isHeld := func(h Held) bool { return h.Slot == SlotSuccession && h.Begins == r.Term }
-		if r.Kind == KindTransfer && r.Term <= s.RosterTerm && !slices.ContainsFunc(s.Statements, isHeld) && r.proven() {
-			s.hold(Held{Signed: r, Slot: SlotSuccession, Begins: r.Term})
+		if r.Kind == KindTransfer && r.Term <= t.RosterTerm && !slices.ContainsFunc(t.Statements, isHeld) && r.proven() {
+			t.hold(Held{Signed: r, Slot: SlotSuccession, Begins: r.Term})
 		}
 	}
 }

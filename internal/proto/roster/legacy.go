@@ -49,26 +49,26 @@ func (e GotLegacyRoster) statements(s *State) ([]Signed, error) {
 	return []Signed{{Statement: roster}, {Statement: transfer}}, transfer.check()
 }
 
-func (e GotLegacyRoster) apply(s *State) error {
-	list, err := e.statements(s)
+func (e GotLegacyRoster) apply(t *transition) error {
+	list, err := e.statements(&t.State)
 	if err != nil {
 		return err
 	}
-	if e.Legacy && s.Status == Joined && s.Owner == e.From && list[0].Term > s.Term {
-		s.setOwner(e.From, list[0].Term) // the room has returned to its owner
+	if e.Legacy && t.Status == Joined && t.Owner == e.From && list[0].Term > t.Term {
+		t.setOwner(e.From, list[0].Term) // the room has returned to its owner
 	}
 	m := Message{From: e.From, Owner: e.Owner, Statements: list, Consent: e.Consent}
-	switch _, err := s.receive(&m); {
+	switch _, err := t.receive(&m); {
 	case err != nil || list[0].Kind != KindRoster:
 		return err
-	case s.Status != Joined:
-		s.correctSender(&m)
-	case !s.Members.Has(e.From):
-	case e.after(s.Version): // the transfer to the sender is missing
-		s.assume(e.From, e.Version)
-		s.request(s.Owner, Notice{Kind: NoticeState})
+	case t.Status != Joined:
+		t.correctSender(&m)
+	case !t.Members.Has(e.From):
+	case e.after(t.Version): // the transfer to the sender is missing
+		t.assume(e.From, e.Version)
+		t.request(t.Owner, Notice{Kind: NoticeState})
 	default:
-		s.Unconfirmed = false
+		t.Unconfirmed = false
 	}
 	return nil
 }
@@ -79,13 +79,13 @@ type GotLegacyLeave struct {
 	From string
 }
 
-func (e GotLegacyLeave) apply(s *State) error {
-	m, known := s.Members.Find(e.From)
+func (e GotLegacyLeave) apply(t *transition) error {
+	m, known := t.Members.Find(e.From)
 	if !known {
 		return nil
 	}
 	m.Joined = e.Joined
-	_, err := s.receive(&Message{From: e.From, Statements: []Signed{s.leave(Version{e.Term, s.Number}, m, m.JoinedAt).Signed}})
+	_, err := t.receive(&Message{From: e.From, Statements: []Signed{t.leave(Version{e.Term, t.Number}, m, m.JoinedAt).Signed}})
 	return err
 }
 
@@ -93,8 +93,8 @@ func (e GotLegacyLeave) apply(s *State) error {
 // cannot state what it knows, so it must be the owner, or all members must be legacy peers.
 type LegacyConfirmed struct{}
 
-func (LegacyConfirmed) apply(s *State) error {
-	s.Unconfirmed = false
+func (LegacyConfirmed) apply(t *transition) error {
+	t.Unconfirmed = false
 	return nil
 }
 

@@ -38,14 +38,14 @@ type request struct {
 }
 
 // request records that the event calls for a notice to one peer, such as the answer to its message.
-func (s *State) request(peer string, n Notice) {
-	s.Last.requests = append(s.Last.requests, request{peer, n})
+func (t *transition) request(peer string, n Notice) {
+	t.requests = append(t.requests, request{peer, n})
 }
 
 // Recipients returns the peers to whom a notice can be owed.
-func (s *State) Recipients() []string {
-	peers := make([]string, 0, len(s.Members)+len(s.Last.requests))
-	for _, m := range s.Members {
+func (o *Outcome) Recipients() []string {
+	peers := make([]string, 0, len(o.Members)+len(o.requests))
+	for _, m := range o.Members {
 		peers = append(peers, m.ACEID)
 	}
 	add := func(peer string) {
@@ -53,28 +53,28 @@ func (s *State) Recipients() []string {
 			peers = append(peers, peer)
 		}
 	}
-	for _, r := range s.Last.requests {
+	for _, r := range o.requests {
 		add(r.peer)
 	}
-	if s.Last.newLeave {
-		for _, m := range s.lastTransfer("").Members {
+	if o.newLeave {
+		for _, m := range o.lastTransfer("").Members {
 			add(m.ACEID)
 		}
 	}
 	return peers
 }
 
-// Owed returns the notices for a peer, for a state that [Apply] has just returned.
-func Owed(s *State, peer string) (owed []Notice) {
-	if peer == s.Self || peer == "" {
+// Owed returns the notices that a peer must get after an event.
+func Owed(o *Outcome, peer string) (owed []Notice) {
+	if peer == o.Self || peer == "" {
 		return nil
 	}
-	p, present := s.Peer(peer), s.Members.Has(peer)
-	untold := p.Told != s.Last.digest
+	p, present := o.Peer(peer), o.Members.Has(peer)
+	untold := p.Told != o.cachedDigest
 	owe := func(n Notice) {
-		n.Replaces, n.ExpiresAt = n.Replaces || untold, s.Last.now+NoticeLifetime
-		if n.Kind != NoticeLeaves && (s.Last.wasOwner || s.Owner == s.Self || s.Owner == peer) {
-			n.ExpiresAt = s.Last.now + OwnerNoticeLifetime
+		n.Replaces, n.ExpiresAt = n.Replaces || untold, o.now+NoticeLifetime
+		if n.Kind != NoticeLeaves && (o.wasOwner || o.Owner == o.Self || o.Owner == peer) {
+			n.ExpiresAt = o.now + OwnerNoticeLifetime
 		}
 		if i := slices.IndexFunc(owed, func(o Notice) bool { return o.Kind == n.Kind }); i >= 0 {
 			owed[i].Replaces, owed[i].IfIntroduced = owed[i].Replaces || n.Replaces, owed[i].IfIntroduced && n.IfIntroduced
@@ -84,23 +84,23 @@ func Owed(s *State, peer string) (owed []Notice) {
 	}
 	switch {
 	case !present:
-	case s.Last.Published:
+	case o.Published:
 		owe(Notice{Kind: NoticeState})
-	case s.Last.left:
-		owe(Notice{Kind: NoticeDeparture, Replaces: true, IfIntroduced: peer != s.Owner})
-	case s.Status != Joined:
-	case untold && peer == s.Owner && s.hasPending(): // the owner may lack a statement
+	case o.left:
+		owe(Notice{Kind: NoticeDeparture, Replaces: true, IfIntroduced: peer != o.Owner})
+	case o.Status != Joined:
+	case untold && peer == o.Owner && o.hasPending(): // the owner may lack a statement
 		owe(Notice{Kind: NoticeState})
-	case untold && p.after(s.Version) && p.Stated == "": // the peer has named a newer version, and may have its proof
+	case untold && p.after(o.Version) && p.Stated == "": // the peer has named a newer version, and may have its proof
 		owe(Notice{Kind: NoticeState})
-	case s.Last.Entered && peer != s.Owner: // the peer could get a post before the owner's roster, and reject it
+	case o.Entered && peer != o.Owner: // the peer could get a post before the owner's roster, and reject it
 		owe(Notice{Kind: NoticeState, Replaces: true, IfIntroduced: true})
 	}
 	passesOn := func(h Held) bool { return h.isPendingLeave() && h.Signer != peer }
-	if s.Last.newLeave && s.mayOwn(peer) && slices.ContainsFunc(s.Statements, passesOn) {
+	if o.newLeave && o.mayOwn(peer) && slices.ContainsFunc(o.Statements, passesOn) {
 		owe(Notice{Kind: NoticeLeaves, Replaces: true})
 	}
-	for _, r := range s.Last.requests {
+	for _, r := range o.requests {
 		if r.peer == peer {
 			owe(r.Notice)
 		}
@@ -144,8 +144,8 @@ func (s *State) Compose(peer string, kind NoticeKind) (c Content, needed bool) {
 
 // currentDigest is digest for a state that the running event does not change.
 func (s *State) currentDigest() string {
-	if s.Last.digest != "" {
-		return s.Last.digest
+	if s.cachedDigest != "" {
+		return s.cachedDigest
 	}
 	return s.digest()
 }

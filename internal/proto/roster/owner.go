@@ -19,63 +19,63 @@ var (
 // Create makes a room whose only member is its owner. The state needs only Self and Room.
 type Create struct{ Title, OwnName, Relay string }
 
-func (e Create) apply(s *State) error {
-	s.Status, s.Owner, s.Title = Joined, s.Self, e.Title
-	return Admit{{ACEID: s.Self, Name: e.OwnName, Relay: e.Relay}}.apply(s)
+func (e Create) apply(t *transition) error {
+	t.Status, t.Owner, t.Title = Joined, t.Self, e.Title
+	return Admit{{ACEID: t.Self, Name: e.OwnName, Relay: e.Relay}}.apply(t)
 }
 
 // Admit adds members, with one new roster. Their Joined is ignored, and their JoinedAt is now unless it is set.
 type Admit []Member
 
-func (e Admit) apply(s *State) error {
-	if err := s.checkOwner(""); err != nil {
+func (e Admit) apply(t *transition) error {
+	if err := t.checkOwner(""); err != nil {
 		return err
 	}
 	for _, m := range e {
-		m.Name, m.Joined, m.JoinedAt = s.Members.NameFor(m.ACEID, m.Name), Membership(s.nextNumber()), cmp.Or(m.JoinedAt, s.Last.now)
-		if old, _ := s.Members.Find(m.ACEID); old.present() { // it has lost the room, and joins again
+		m.Name, m.Joined, m.JoinedAt = t.Members.NameFor(m.ACEID, m.Name), Membership(t.nextNumber()), cmp.Or(m.JoinedAt, t.now)
+		if old, _ := t.Members.Find(m.ACEID); old.present() { // it has lost the room, and joins again
 			m.JoinedAt = old.JoinedAt
 		}
-		s.setMember(m)
-		s.assume(m.ACEID, Version{})
+		t.setMember(m)
+		t.assume(m.ACEID, Version{})
 	}
-	s.Last.Admitted = true
-	s.publish()
+	t.Admitted = true
+	t.publish()
 	return nil
 }
 
 // Remove removes a present member other than the owner.
 type Remove struct{ ACEID string }
 
-func (e Remove) apply(s *State) error {
-	if err := s.checkOwner(e.ACEID); err != nil {
+func (e Remove) apply(t *transition) error {
+	if err := t.checkOwner(e.ACEID); err != nil {
 		return err
 	}
-	m, _ := s.Members.Find(e.ACEID)
-	s.expel(m)
-	s.publish()
+	m, _ := t.Members.Find(e.ACEID)
+	t.expel(m)
+	t.publish()
 	return nil
 }
 
 // Rename changes the title.
 type Rename struct{ Title string }
 
-func (e Rename) apply(s *State) error {
-	if err := s.checkOwner(""); err != nil {
+func (e Rename) apply(t *transition) error {
+	if err := t.checkOwner(""); err != nil {
 		return err
 	}
-	s.Title = e.Title
-	s.publish()
+	t.Title = e.Title
+	t.publish()
 	return nil
 }
 
 // Moved corrects the relay of a member, for the roster that the owner is about to send.
 type Moved struct{ ACEID, Relay string }
 
-func (e Moved) apply(s *State) error {
-	if m, known := s.Members.Find(e.ACEID); known {
+func (e Moved) apply(t *transition) error {
+	if m, known := t.Members.Find(e.ACEID); known {
 		m.Relay = e.Relay
-		s.setMember(m)
+		t.setMember(m)
 	}
 	return nil
 }
@@ -84,20 +84,20 @@ func (e Moved) apply(s *State) error {
 // other member.
 type Transfer struct{ To string }
 
-func (e Transfer) apply(s *State) error {
-	if err := s.checkOwner(e.To); err != nil {
+func (e Transfer) apply(t *transition) error {
+	if err := t.checkOwner(e.To); err != nil {
 		return err
 	}
-	if s.Unconfirmed { // two transfers for one term would split the room, and a backup may have lost the first
+	if t.Unconfirmed { // two transfers for one term would split the room, and a backup may have lost the first
 		return fault.Wrap(fault.NotPermitted, ErrUnconfirmed)
 	}
-	s.publish()
-	s.hold(s.ownRoster())
-	next, _ := s.Members.Find(e.To)
-	own, _ := s.Members.Find(s.Self)
-	successors := append(Members{next, own}, slices.DeleteFunc(s.Members.Present(), func(m Member) bool { return m == next || m == own })...)
-	s.beginTerm(Signed{Statement: Statement{
-		Kind: KindTransfer, Room: s.Room, Signer: s.Self, Version: Version{s.Term + 1, s.Number}, Members: successors[:min(len(successors), maxSuccessors)],
+	t.publish()
+	t.hold(t.ownRoster())
+	next, _ := t.Members.Find(e.To)
+	own, _ := t.Members.Find(t.Self)
+	successors := append(Members{next, own}, slices.DeleteFunc(t.Members.Present(), func(m Member) bool { return m == next || m == own })...)
+	t.beginTerm(Signed{Statement: Statement{
+		Kind: KindTransfer, Room: t.Room, Signer: t.Self, Version: Version{t.Term + 1, t.Number}, Members: successors[:min(len(successors), maxSuccessors)],
 	}}, e.To)
 	return nil
 }
@@ -105,17 +105,17 @@ func (e Transfer) apply(s *State) error {
 // Leave ends this identity's membership.
 type Leave struct{}
 
-func (Leave) apply(s *State) error {
-	if s.Status != Joined {
+func (Leave) apply(t *transition) error {
+	if t.Status != Joined {
 		return fault.Wrap(fault.NotPermitted, ErrNotMember)
 	}
-	if s.owns() && len(s.Members.Present()) > 1 {
+	if t.owns() && len(t.Members.Present()) > 1 {
 		return fault.Wrap(fault.NotPermitted, ErrOwnerStays)
 	}
-	own, _ := s.Members.Find(s.Self)
-	s.hold(s.leave(s.Version, own, s.Last.now))
-	s.depart(own)
-	s.Last.left = true
+	own, _ := t.Members.Find(t.Self)
+	t.hold(t.leave(t.Version, own, t.now))
+	t.depart(own)
+	t.left = true
 	return nil
 }
 
@@ -124,8 +124,8 @@ func (Leave) apply(s *State) error {
 // including its own; see applyTransfer.
 type Restored struct{}
 
-func (Restored) apply(s *State) error {
-	s.Unconfirmed = s.askAll() || s.Unconfirmed
+func (Restored) apply(t *transition) error {
+	t.Unconfirmed = t.askAll() || t.Unconfirmed
 	return nil
 }
 
@@ -133,17 +133,17 @@ func (Restored) apply(s *State) error {
 // The identity asks every member for its state.
 type Missed struct{}
 
-func (Missed) apply(s *State) error {
-	s.askAll()
+func (Missed) apply(t *transition) error {
+	t.askAll()
 	return nil
 }
 
 // askAll asks every other member for its state, and reports whether there is one.
-func (s *State) askAll() (asked bool) {
-	for _, m := range s.Members.Present() {
-		if s.Status == Joined && m.ACEID != s.Self {
-			asked, s.peer(m.ACEID).Ask = true, true
-			s.request(m.ACEID, Notice{Kind: NoticeState, Replaces: true})
+func (t *transition) askAll() (asked bool) {
+	for _, m := range t.Members.Present() {
+		if t.Status == Joined && m.ACEID != t.Self {
+			asked, t.peer(m.ACEID).Ask = true, true
+			t.request(m.ACEID, Notice{Kind: NoticeState, Replaces: true})
 		}
 	}
 	return asked
@@ -162,12 +162,12 @@ func (s *State) checkOwner(other string) error {
 	return nil
 }
 
-func (s *State) nextNumber() Number {
-	s.Number = max(s.Number+1, s.Last.now.number())
-	for _, m := range s.Members { // an entry may be from a roster that the owner has lost
-		s.Number = max(s.Number, Number(m.Joined)+1)
+func (t *transition) nextNumber() Number {
+	t.Number = max(t.Number+1, t.now.number())
+	for _, m := range t.Members { // an entry may be from a roster that the owner has lost
+		t.Number = max(t.Number, Number(m.Joined)+1)
 	}
-	return s.Number
+	return t.Number
 }
 
 // ownRoster returns the owner's statement of the room as it is. The owner does not hold its roster.
@@ -176,14 +176,14 @@ func (s *State) ownRoster() Held {
 	return Held{Signed: Signed{Statement: roster}, Slot: SlotRoster}
 }
 
-func (s *State) publish() {
-	s.nextNumber()
-	s.putInForce(&Statement{Version: s.Version, Title: s.Title, Members: s.Members})
-	s.Last.Published = true
+func (t *transition) publish() {
+	t.nextNumber()
+	t.putInForce(&Statement{Version: t.Version, Title: t.Title, Members: t.Members})
+	t.Published = true
 }
 
-func (s *State) expel(m Member) {
-	s.hold(s.removal(s.Self, s.Version, m))
-	s.depart(m)
-	s.request(m.ACEID, Notice{Kind: NoticeState, Replaces: true})
+func (t *transition) expel(m Member) {
+	t.hold(t.removal(t.Self, t.Version, m))
+	t.depart(m)
+	t.request(m.ACEID, Notice{Kind: NoticeState, Replaces: true})
 }

@@ -22,37 +22,37 @@ func (m *Message) rosterWith(aceID string) (Signed, bool) {
 
 // receive applies the statements of a message in their order. unproven says that one of them would
 // have changed the room, but had no valid signature. Code: invalid_body.
-func (s *State) receive(m *Message) (unproven bool, err error) {
+func (t *transition) receive(m *Message) (unproven bool, err error) {
 	for i := range m.Statements {
-		if err := m.Statements[i].checkClock(s.Room, s.Last.now); err != nil {
+		if err := m.Statements[i].checkClock(t.Room, t.now); err != nil {
 			return false, err
 		}
 	}
-	wasMember := s.Status == Joined
+	wasMember := t.Status == Joined
 	if !wasMember {
-		s.enterAsNewcomer(m)
+		t.enterAsNewcomer(m)
 	}
-	if s.Status != Joined {
-		s.holdLeaves(m)
+	if t.Status != Joined {
+		t.holdLeaves(m)
 		return false, nil
 	}
-	before := s.Version
+	before := t.Version
 	for i, r := range m.Statements {
-		unproven = !s.applyStatement(m.From, r) || unproven
-		s.passOverLeavers(m.From, m.Statements[i+1:])
+		unproven = !t.applyStatement(m.From, r) || unproven
+		t.passOverLeavers(m.From, m.Statements[i+1:])
 	}
-	s.startFromHandover(m, before.Term)
-	if wasMember && s.followConfirmedOwner(m) {
+	t.startFromHandover(m, before.Term)
+	if wasMember && t.followConfirmedOwner(m) {
 		unproven = false
 	}
-	if !wasMember || m.From == s.Owner {
-		s.holdEarlierTransfers(m)
+	if !wasMember || m.From == t.Owner {
+		t.holdEarlierTransfers(m)
 	}
-	s.Last.newLeave = s.Status != Joined
+	t.newLeave = t.Status != Joined
 	// A new owner first needs its predecessor's last roster, because its own replaces that one.
-	changed := s.Version != before || slices.ContainsFunc(s.Last.Changes, func(c Change) bool { return c.Begins() || c.Ends() })
-	if changed && s.owns() && (s.hasRoster() || s.Number >= s.lastTransfer("").Number) {
-		s.publish()
+	changed := t.Version != before || slices.ContainsFunc(t.Changes, func(c Change) bool { return c.Begins() || c.Ends() })
+	if changed && t.owns() && (t.hasRoster() || t.Number >= t.lastTransfer("").Number) {
+		t.publish()
 	}
 	return unproven, nil
 }
@@ -90,13 +90,13 @@ func (s *State) isNews(r *Statement) bool {
 
 // applyStatement applies a statement if it counts and is new. One that comes from its signer needs no
 // valid signature. It reports false if a change lacked one.
-func (s *State) applyStatement(from string, r Signed) (ok bool) {
-	if !s.counts(&r.Statement) {
+func (t *transition) applyStatement(from string, r Signed) (ok bool) {
+	if !t.counts(&r.Statement) {
 		return true
 	}
-	news, wasPending := s.isNews(&r.Statement), false
+	news, wasPending := t.isNews(&r.Statement), false
 	if !news { // a departure is held even if a roster has shown it, to be passed on
-		held := s.DepartureOf(r.subject())
+		held := t.DepartureOf(r.subject())
 		if r.Kind == KindRoster || held != nil && held.Departure().Of >= r.Departure().Of {
 			return true
 		}
@@ -108,27 +108,27 @@ func (s *State) applyStatement(from string, r Signed) (ok bool) {
 	}
 	switch r.Kind {
 	case KindRoster:
-		s.applyRoster(r)
+		t.applyRoster(r)
 	case KindTransfer:
-		s.applyTransfer(r)
+		t.applyTransfer(r)
 	case KindRemoval:
-		s.hold(Held{Signed: r, Slot: SlotDeparture, Pending: (news || wasPending) && r.Proof != nil})
-		s.merge(r.Members)
+		t.hold(Held{Signed: r, Slot: SlotDeparture, Pending: (news || wasPending) && r.Proof != nil})
+		t.merge(r.Members)
 	case KindLeave:
-		s.hold(Held{Signed: r, Slot: SlotDeparture, Pending: (news || wasPending) && r.Proof != nil})
-		if m, _ := s.Members.Find(r.Signer); news { // the entry stays as the owner wrote it
-			s.depart(m)
+		t.hold(Held{Signed: r, Slot: SlotDeparture, Pending: (news || wasPending) && r.Proof != nil})
+		if m, _ := t.Members.Find(r.Signer); news { // the entry stays as the owner wrote it
+			t.depart(m)
 		}
 	}
 	return true
 }
 
 // depart marks an entry as gone. If it is this identity's, the held departure decides the status.
-func (s *State) depart(m Member) {
+func (t *transition) depart(m Member) {
 	m.Gone = true
-	s.setMember(m)
-	if h := s.endedBy(m); m.ACEID == s.Self && h != nil && h.Kind == KindLeave {
-		s.Status = Left
+	t.setMember(m)
+	if h := t.endedBy(m); m.ACEID == t.Self && h != nil && h.Kind == KindLeave {
+		t.Status = Left
 	}
 }
 
@@ -137,76 +137,76 @@ func (s *State) depart(m Member) {
 // An owner receives its own transfer only after it has restored an earlier backup. It follows that
 // transfer like any other. The members whom it has admitted since the transfer are not in the new
 // owner's room, so it first removes them, and they get the removal. Rule 4 undoes its other changes.
-func (s *State) applyTransfer(transfer Signed) {
-	if transfer.Signer == s.Self {
-		for _, m := range s.Members.Present() {
+func (t *transition) applyTransfer(transfer Signed) {
+	if transfer.Signer == t.Self {
+		for _, m := range t.Members.Present() {
 			// A member that has only lost its data and joined again keeps its time of joining.
 			if Number(m.Joined) > transfer.Number && m.JoinedAt > transfer.Number.Time()-maxClockOffset {
-				s.expel(m)
+				t.expel(m)
 			}
 		}
 	}
-	s.beginTerm(transfer, transfer.subject())
-	s.merge(transfer.Members)
+	t.beginTerm(transfer, transfer.subject())
+	t.merge(transfer.Members)
 }
 
 // beginTerm begins the next term. proof is a transfer, or the leave of rule 6.
-func (s *State) beginTerm(proof Signed, owner string) {
-	s.hold(Held{Signed: proof, Slot: SlotSuccession, Begins: s.Term + 1, Pending: true})
-	s.setOwner(owner, s.Term+1)
+func (t *transition) beginTerm(proof Signed, owner string) {
+	t.hold(Held{Signed: proof, Slot: SlotSuccession, Begins: t.Term + 1, Pending: true})
+	t.setOwner(owner, t.Term+1)
 }
 
 // applyRoster applies rule 4 to the first roster of a term, and rule 5 to any other. An earlier
 // roster, which a restored owner has lost, stays pending.
-func (s *State) applyRoster(roster Signed) {
-	if s.RosterTerm < roster.Term {
-		s.startFrom(roster)
+func (t *transition) applyRoster(roster Signed) {
+	if t.RosterTerm < roster.Term {
+		t.startFrom(roster)
 		return
 	}
-	newest := s.isNewest(&roster.Statement)
+	newest := t.isNewest(&roster.Statement)
 	if newest {
-		s.putInForce(&roster.Statement)
+		t.putInForce(&roster.Statement)
 	}
-	s.hold(Held{Signed: roster, Slot: SlotRoster, Pending: !newest})
-	s.merge(roster.Members)
+	t.hold(Held{Signed: roster, Slot: SlotRoster, Pending: !newest})
+	t.merge(roster.Members)
 }
 
 // startFrom replaces the members with those of the roster from which a term starts (rule 4). That
 // undoes whatever a former owner has changed after its transfer.
-func (s *State) startFrom(roster Signed) {
-	s.Statements = slices.DeleteFunc(s.Statements, func(h Held) bool { return h.Slot == SlotRoster })
-	s.putInForce(&roster.Statement)
-	s.hold(Held{Signed: roster, Slot: SlotRoster})
-	for _, m := range s.Members {
+func (t *transition) startFrom(roster Signed) {
+	t.Statements = slices.DeleteFunc(t.Statements, func(h Held) bool { return h.Slot == SlotRoster })
+	t.putInForce(&roster.Statement)
+	t.hold(Held{Signed: roster, Slot: SlotRoster})
+	for _, m := range t.Members {
 		if roster.Members.index(m.ACEID) < 0 && (m.Joined != undone || !m.Gone) {
 			m.Joined = undone
-			s.depart(m)
+			t.depart(m)
 		}
 	}
-	s.adopt(roster.Members, func(m, old Member) bool { return old.ACEID == "" || m.Joined != old.Joined || m.Gone != old.Gone })
+	t.adopt(roster.Members, func(m, old Member) bool { return old.ACEID == "" || m.Joined != old.Joined || m.Gone != old.Gone })
 }
 
 // startFromHandover starts a term from the roster that its transfer hands over, because the new owner
 // may never publish (rule 4). That roster must come in the message that has ended its term, so a former
 // owner cannot use this later.
-func (s *State) startFromHandover(m *Message, endedTerm int64) {
-	if s.Term == endedTerm || s.RosterTerm != endedTerm || s.Status != Joined || s.owns() {
+func (t *transition) startFromHandover(m *Message, endedTerm int64) {
+	if t.Term == endedTerm || t.RosterTerm != endedTerm || t.Status != Joined || t.owns() {
 		return
 	}
-	transfer := s.lastTransfer("")
+	transfer := t.lastTransfer("")
 	for _, r := range m.Statements {
-		if s.Number > transfer.Number && r.Term == endedTerm && r.isHandedOverBy(transfer) && r.Members.Has(s.Self) && r.proven() {
-			s.startFrom(r)
+		if t.Number > transfer.Number && r.Term == endedTerm && r.isHandedOverBy(transfer) && r.Members.Has(t.Self) && r.proven() {
+			t.startFrom(r)
 		}
 	}
 }
 
 // putInForce adopts the version of a roster. The statements that it shows are no longer pending, and
 // the disputes that it may have settled end.
-func (s *State) putInForce(roster *Statement) {
-	s.Title, s.Number, s.RosterTerm = roster.Title, roster.Number, roster.Term
-	for i := range s.Statements {
-		switch h := &s.Statements[i]; h.Slot {
+func (t *transition) putInForce(roster *Statement) {
+	t.Title, t.Number, t.RosterTerm = roster.Title, roster.Number, roster.Term
+	for i := range t.Statements {
+		switch h := &t.Statements[i]; h.Slot {
 		case SlotSuccession:
 			h.Pending = h.Pending && h.Begins > roster.Term
 		case SlotRoster:
@@ -216,10 +216,10 @@ func (s *State) putInForce(roster *Statement) {
 			h.Pending = h.Pending && (!listed || !m.Gone) && h.Departure().Ends(m, roster.Term)
 		}
 	}
-	s.Statements = slices.DeleteFunc(s.Statements, func(h Held) bool { return h.Slot == SlotRoster && !h.Pending })
-	for i := range s.Peers {
-		if s.Peers[i].Dispute != OtherOwner {
-			s.Peers[i].Dispute = NoDispute
+	t.Statements = slices.DeleteFunc(t.Statements, func(h Held) bool { return h.Slot == SlotRoster && !h.Pending })
+	for i := range t.Peers {
+		if t.Peers[i].Dispute != OtherOwner {
+			t.Peers[i].Dispute = NoDispute
 		}
 	}
 }
@@ -240,9 +240,9 @@ func (list Members) show(other Members) bool {
 // merge applies rule 5. Its result is independent of the order, so a roster that has lost a removal
 // brings nobody back. Members beyond the limit are skipped, because an error would also refuse the
 // transfer or roster that repairs the list.
-func (s *State) merge(entries Members) {
-	free := maxPresent - len(s.Members.Present())
-	s.adopt(entries, func(m, old Member) bool {
+func (t *transition) merge(entries Members) {
+	free := maxPresent - len(t.Members.Present())
+	t.adopt(entries, func(m, old Member) bool {
 		if old.ACEID != "" && !m.replaces(old) {
 			return false
 		}
@@ -256,37 +256,37 @@ func (s *State) merge(entries Members) {
 
 // adopt stores the entries that win against the known ones. old is zero for an unknown member. A held
 // departure still ends an entry (rule 4). It is then pending again, because the owner lacks it.
-func (s *State) adopt(entries Members, wins func(m, old Member) bool) {
+func (t *transition) adopt(entries Members, wins func(m, old Member) bool) {
 	for _, m := range entries {
-		old, known := s.Members.Find(m.ACEID)
+		old, known := t.Members.Find(m.ACEID)
 		if !wins(m, old) {
 			if known && old.Relay != m.Relay {
 				old.Relay = m.Relay
-				s.setMember(old)
+				t.setMember(old)
 			}
 			continue
 		}
-		if !known && !s.makeSpace(entries) {
+		if !known && !t.makeSpace(entries) {
 			continue
 		}
-		m.Name = s.Members.NameFor(m.ACEID, m.Name)
-		if h := s.endedBy(m); h != nil && !m.Gone {
+		m.Name = t.Members.NameFor(m.ACEID, m.Name)
+		if h := t.endedBy(m); h != nil && !m.Gone {
 			m.Gone, h.Pending = true, h.Pending || h.Proof != nil
 		}
-		s.setMember(m)
+		t.setMember(m)
 	}
 }
 
 // makeSpace reports whether the room can have one more entry. A full room drops an entry that rule 4
 // has undone, unless it is one of listed.
-func (s *State) makeSpace(listed Members) bool {
-	if len(s.Members) < MaxEntries {
+func (t *transition) makeSpace(listed Members) bool {
+	if len(t.Members) < MaxEntries {
 		return true
 	}
-	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Gone && m.Joined == undone && listed.index(m.ACEID) < 0 })
+	i := slices.IndexFunc(t.Members, func(m Member) bool { return m.Gone && m.Joined == undone && listed.index(m.ACEID) < 0 })
 	if i >= 0 {
-		s.Last.Changes = append(s.Last.Changes, Change{Before: s.Members[i]})
-		s.Members = slices.Delete(s.Members, i, i+1)
+		t.Changes = append(t.Changes, Change{Before: t.Members[i]})
+		t.Members = slices.Delete(t.Members, i, i+1)
 	}
 	return i >= 0
 }
@@ -296,19 +296,19 @@ func (s *State) makeSpace(listed Members) bool {
 //
 // rest is the rest of the message. An owner that restores a backup can leave in an earlier term, so
 // its statements in a member's message go first if the leave is dated after the transfer.
-func (s *State) passOverLeavers(from string, rest []Signed) {
-	for s.Status == Joined && !s.hasRoster() && !s.Members.Has(s.Owner) {
-		owner, _ := s.Members.Find(s.Owner)
-		held, transfer := s.endedBy(owner), s.lastTransfer("")
-		next := s.Term - transfer.Term + 1
-		if held == nil || held.Kind != KindLeave || held.Term >= s.Term || next < 1 || next >= int64(len(transfer.Members)) {
+func (t *transition) passOverLeavers(from string, rest []Signed) {
+	for t.Status == Joined && !t.hasRoster() && !t.Members.Has(t.Owner) {
+		owner, _ := t.Members.Find(t.Owner)
+		held, transfer := t.endedBy(owner), t.lastTransfer("")
+		next := t.Term - transfer.Term + 1
+		if held == nil || held.Kind != KindLeave || held.Term >= t.Term || next < 1 || next >= int64(len(transfer.Members)) {
 			return
 		}
-		ownerFollows := s.Members.Has(from) && slices.ContainsFunc(rest, func(r Signed) bool { return r.Kind != KindLeave && s.counts(&r.Statement) })
+		ownerFollows := t.Members.Has(from) && slices.ContainsFunc(rest, func(r Signed) bool { return r.Kind != KindLeave && t.counts(&r.Statement) })
 		if d := held.Departure(); ownerFollows && d.Of == owner.Joined && d.At > transfer.Number.Time() {
 			return
 		}
-		s.beginTerm(held.Signed, transfer.Members[next].ACEID)
+		t.beginTerm(held.Signed, transfer.Members[next].ACEID)
 		rest = nil // the wait does not concern the substitute
 	}
 }

@@ -1,7 +1,7 @@
 // Package roster has the rules of membership in a room, as docs/spec/room-profile.md specifies
 // them. It has no storage, clock or keys.
 //
-// The caller loads a [State], calls [Apply] with an [Event], saves the result, and queues what
+// The caller loads a [State], calls [Apply] with an [Event], saves the [Outcome], and queues what
 // [Owed] returns for each peer. [State.Compose] gives a queued notice its content.
 //
 //	statement.go  Statements
@@ -52,12 +52,15 @@ type State struct {
 	// Deleted says that the user has deleted the room. Only some statements remain.
 	Deleted bool
 
-	// Last is what the last event has done. It is not stored.
-	Last Outcome
+	// cachedDigest is set by Apply, so that a sync to each member does not hash the list again.
+	// It is not stored.
+	cachedDigest string
 }
 
-// Outcome is what one event has done.
+// Outcome is the state after one event, and what that event has done.
 type Outcome struct {
+	State
+
 	Changes   []Change // in their order
 	Published bool     // this identity has made a new roster
 	Admitted  bool     // the new members are those that this identity has just admitted
@@ -67,11 +70,17 @@ type Outcome struct {
 	UsedJoins  bool       // the joins that the message names are answered
 	Invitation *Statement // a roster that this identity has not asked for
 
-	now                      Time
-	digest                   string
-	wasOwner, left, newLeave bool
-	requests                 []request
+	// Owed derives the notices from these fields.
+	now      Time
+	wasOwner bool      // this identity owned the room before the event
+	left     bool      // the user has just left the room
+	newLeave bool      // this identity is a former member, and may have leaves to pass on
+	requests []request // notices for single peers
 }
+
+// transition builds the outcome of an event. Its methods change the state, whereas the methods
+// of State only read it.
+type transition struct{ Outcome }
 
 // Change is a new owner, or else a change of one entry.
 type Change struct {
@@ -90,25 +99,32 @@ func (c Change) Begins() bool {
 func (c Change) Ends() bool { return c.Before.present() && !c.After.present() }
 
 // An Event is a received message, an operation of the user, or the outcome of a sent message.
-type Event interface{ apply(*State) error }
+type Event interface{ apply(*transition) error }
 
-// Apply returns the state after an event, and does not change s. After an error it returns s.
-func Apply(s State, e Event, now Time) (State, error) {
-	next := s
-	next.Members, next.Statements, next.Peers = slices.Clone(s.Members), slices.Clone(s.Statements), slices.Clone(s.Peers)
-	next.Last = Outcome{now: now, wasOwner: s.owns(), digest: s.Last.digest}
-	if err := e.apply(&next); err != nil {
-		return s, err
+// Apply returns the outcome of an event, and does not change s. After an error, the outcome
+// has only s.
+func Apply(s State, e Event, now Time) (Outcome, error) {
+	t := transition{Outcome{State: s, now: now, wasOwner: s.owns()}}
+	t.Members = slices.Clone(s.Members)
+	t.Statements = slices.Clone(s.Statements)
+	t.Peers = slices.Clone(s.Peers)
+
+	if err := e.apply(&t); err != nil {
+		return Outcome{State: s}, err
 	}
-	if len(next.Last.Changes) > 0 {
-		slices.SortFunc(next.Members, func(a, b Member) int {
+
+	hasChanges := len(t.Changes) > 0
+	if hasChanges {
+		slices.SortFunc(t.Members, func(a, b Member) int {
 			return cmp.Or(cmp.Compare(a.Joined, b.Joined), strings.Compare(a.ACEID, b.ACEID))
 		})
 	}
-	if s.Last.digest == "" || len(next.Last.Changes) > 0 || next.Version != s.Version || next.Owner != s.Owner {
-		next.Last.digest = next.digest()
+
+	digestIsStale := hasChanges || t.Version != s.Version || t.Owner != s.Owner
+	if t.cachedDigest == "" || digestIsStale {
+		t.cachedDigest = t.digest()
 	}
-	return next, nil
+	return t.Outcome, nil
 }
 
 func (s *State) owns() bool { return s.Status == Joined && s.Owner == s.Self }
@@ -130,27 +146,27 @@ func (s *State) digest() string {
 }
 
 // setMember stores an entry, and records the change.
-func (s *State) setMember(m Member) {
+func (t *transition) setMember(m Member) {
 	c := Change{After: m}
-	if i := s.Members.index(m.ACEID); i >= 0 {
-		c.Before, s.Members[i] = s.Members[i], m
+	if i := t.Members.index(m.ACEID); i >= 0 {
+		c.Before, t.Members[i] = t.Members[i], m
 	} else {
-		s.Members = append(s.Members, m)
+		t.Members = append(t.Members, m)
 	}
-	s.Last.Changes = append(s.Last.Changes, c)
-	if c.Begins() && s.Peer(m.ACEID).Dispute != NoDispute {
-		s.peer(m.ACEID).Dispute = NoDispute
+	t.Changes = append(t.Changes, c)
+	if c.Begins() && t.Peer(m.ACEID).Dispute != NoDispute {
+		t.peer(m.ACEID).Dispute = NoDispute
 	}
-	if m.ACEID == s.Self && m.Gone && s.Status == Joined {
-		s.Status = Removed
+	if m.ACEID == t.Self && m.Gone && t.Status == Joined {
+		t.Status = Removed
 	}
 }
 
-func (s *State) setOwner(owner string, term int64) {
-	if s.Owner != "" && s.Owner != owner {
-		s.Last.Changes = append(s.Last.Changes, Change{Owner: owner})
+func (t *transition) setOwner(owner string, term int64) {
+	if t.Owner != "" && t.Owner != owner {
+		t.Changes = append(t.Changes, Change{Owner: owner})
 	}
-	s.Owner, s.Term = owner, term
+	t.Owner, t.Term = owner, term
 }
 
 // Slot says why a statement is held. A slot has one statement for each key. The values are stored.
@@ -189,14 +205,14 @@ func (h *Held) sameKey(other *Held) bool {
 		(h.Slot != SlotRoster || h.Number == other.Number) && (h.Slot != SlotDeparture || h.subject() == other.subject())
 }
 
-func (s *State) hold(h Held) {
-	for i := range s.Statements {
-		if s.Statements[i].sameKey(&h) {
-			s.Statements[i] = h
+func (t *transition) hold(h Held) {
+	for i := range t.Statements {
+		if t.Statements[i].sameKey(&h) {
+			t.Statements[i] = h
 			return
 		}
 	}
-	s.Statements = append(s.Statements, h)
+	t.Statements = append(t.Statements, h)
 }
 
 // DepartureOf returns the last leave or removal of a member, or nil.

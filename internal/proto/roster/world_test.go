@@ -33,6 +33,7 @@ type queued struct {
 type node struct {
 	store
 	id, key int
+	outcome Outcome // of the last call of world.apply
 	backup  *store
 	inbox   []*packet
 	last    *packet // the last sync that it has received
@@ -111,14 +112,15 @@ func (w *world) apply(n *node, e Event) bool {
 	if err != nil {
 		return false
 	}
-	n.State = next
-	for _, c := range n.Last.Changes {
+	n.State = next.State
+	n.outcome = next
+	for _, c := range n.outcome.Changes {
 		if c.Ends() && c.Before.ACEID != n.Self {
 			n.notices[indexOf(c.Before.ACEID)][NoticeState] = queued{}
 		}
 	}
 	for i, peer := range names {
-		for _, owed := range Owed(&n.State, peer) {
+		for _, owed := range Owed(&n.outcome, peer) {
 			q := &n.notices[i][owed.Kind]
 			switch {
 			case owed.IfIntroduced && owed.Kind == NoticeState:
@@ -127,14 +129,17 @@ func (w *world) apply(n *node, e Event) bool {
 			}
 		}
 	}
-	if len(n.Last.Changes) > 0 {
+	if len(n.outcome.Changes) > 0 {
 		w.checkNobodyReturns(n)
 	}
 	return true
 }
 
 // record applies an event by which nothing becomes owed.
-func (w *world) record(n *node, e Event) { n.State, _ = Apply(n.State, e, w.now) }
+func (w *world) record(n *node, e Event) {
+	next, _ := Apply(n.State, e, w.now)
+	n.State = next.State
+}
 
 func (w *world) admit(owner *node, joiners ...*node) {
 	var e Admit
@@ -234,13 +239,13 @@ func (w *world) receiveSync(p *packet) {
 	if n.last = p; !w.apply(n, e) {
 		w.fail("%s refuses a sync of %s", n.Self, e.From)
 	}
-	if n.Last.UsedJoins {
+	if n.outcome.UsedJoins {
 		n.joins[p.from.id] = 0
 	}
-	if n.Last.Entered {
+	if n.outcome.Entered {
 		n.invited = [people]bool{}
 	}
-	if n.Last.Invitation != nil {
+	if n.outcome.Invitation != nil {
 		n.invited[p.from.id] = true
 	}
 	if !wasMember && n.Status == Joined && !e.Consent.Joined {
