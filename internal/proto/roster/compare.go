@@ -9,7 +9,7 @@ const (
 	NoDispute    Dispute = 0
 	OtherList    Dispute = 1 // it has stated a change without a proof, or a comparison has ended without agreement
 	OtherOwner   Dispute = 2 // there are two transfers for one term, which only a person can repair
-	RejectedPost Dispute = 3 // it does not take both sides for members
+	RejectedPost Dispute = 3 // it does not regard both sides as members
 )
 
 // Peer is what this identity knows of another member's state.
@@ -32,74 +32,107 @@ func (s *State) Peer(aceID string) Peer {
 	return Peer{ACEID: aceID}
 }
 
-// peer is Peer for a change. Nothing is kept about an identity without an entry.
-func (t *transition) peer(aceID string) *Peer {
+// editPeer returns the record of a member for the caller to change, and adds it if necessary.
+// Changes are discarded for an identity that has no entry in the room.
+func (t *transition) editPeer(aceID string) *Peer {
 	for i := range t.Peers {
 		if t.Peers[i].ACEID == aceID {
 			return &t.Peers[i]
 		}
 	}
-	if t.Members.index(aceID) < 0 {
+
+	if !t.Members.hasEntry(aceID) {
 		return &Peer{}
 	}
 	t.Peers = append(t.Peers, Peer{ACEID: aceID})
 	return &t.Peers[len(t.Peers)-1]
 }
 
-// assume records the version of a member, without a sync that states it.
-func (t *transition) assume(aceID string, v Version) {
-	p := t.peer(aceID)
-	p.Version, p.Stated = v, ""
+// assumeVersion records the version of a member, without a sync that states it.
+func (t *transition) assumeVersion(aceID string, v Version) {
+	p := t.editPeer(aceID)
+	p.Version = v
+	p.Stated = ""
 }
 
 // Sync is a received sync.
 type Sync struct {
 	Message
 	Version
-	Digest string // "" unless the sender takes both sides for members
+	Digest string // "" unless the sender regards both sides as members
 	Asks   bool
 }
 
 func (e Sync) apply(t *transition) error {
 	unproven, err := t.receive(&e.Message)
+	if err != nil {
+		return err
+	}
+
 	switch {
-	case err != nil:
-	case e.Digest == "": // the sender may lack the proof of this identity's departure
+	case e.Digest == "":
+		// The sender regards one side as gone, and may lack the proof of this identity's departure.
 		if unproven && t.Members.Has(e.From) && t.Peer(e.From).Dispute != OtherOwner {
-			t.peer(e.From).Dispute = OtherList
+			t.editPeer(e.From).Dispute = OtherList
 		}
 	case t.Status != Joined:
-		t.peer(e.From).Version = e.Version // after a restore, it lacks transfers that it was known to have
-		t.declineTransfer(&e)
-		t.correctSender(&e.Message)
-		if t.recallSender(&e.Message) {
-			t.request(e.From, Notice{Kind: NoticeState, Replaces: true})
-		}
+		t.answerAsNonMember(&e)
 	case t.Members.Has(e.From):
 		t.compare(&e, unproven)
-	case t.recallSender(&e.Message) || t.Members.index(e.From) >= 0:
+	default:
+		// A former member gets the proof of its departure. A stranger gets no answer.
+		recalled := t.recallSender(&e.Message)
+		if recalled || t.Members.hasEntry(e.From) {
+			t.request(e.From, Notice{Kind: NoticeState, Replaces: true})
+		}
+	}
+	return nil
+}
+
+// answerAsNonMember handles a sync whose sender wrongly regards this identity as a member.
+func (t *transition) answerAsNonMember(e *Sync) {
+	// After a restore, the sender lacks transfers that it was known to have.
+	t.editPeer(e.From).Version = e.Version
+
+	t.declineTransfer(e)
+	t.correctSender(&e.Message)
+
+	recalled := t.recallSender(&e.Message)
+	if recalled {
 		t.request(e.From, Notice{Kind: NoticeState, Replaces: true})
 	}
-	return err
 }
 
 // compare compares the state with that of a present member. The same two states are compared only once,
 // so the exchange ends even without agreement.
 func (t *transition) compare(e *Sync, unproven bool) {
-	p, own := t.peer(e.From), t.digest()
-	differs, repeated := e.Digest != own, e.Digest == p.Stated && own == p.Told
-	switch {
-	case e.Owner != t.Owner && (e.Term == t.Term || p.Dispute == OtherOwner):
-		p.Dispute = OtherOwner
+	p := t.editPeer(e.From)
+	ownDigest := t.digest()
+	differs := e.Digest != ownDigest
+	repeated := e.Digest == p.Stated && ownDigest == p.Told
+
+	followsOtherOwner := e.Owner != t.Owner
+	claimsRoom := followsOtherOwner && e.Owner == e.From
 	// Any other member with an older version is only behind, and warns its own user.
-	case differs && unproven, differs && repeated && (e.Version == t.Version || e.Owner == e.From && e.Owner != t.Owner):
+	insists := repeated && (e.Version == t.Version || claimsRoom)
+	switch {
+	case followsOtherOwner && (e.Term == t.Term || p.Dispute == OtherOwner):
+		p.Dispute = OtherOwner
+	case differs && (unproven || insists):
 		p.Dispute = OtherList
 	default:
 		p.Dispute = NoDispute
 	}
-	p.Version, p.Stated, t.Unconfirmed = e.Version, e.Digest, false
-	p.Ask = p.Ask && !e.Asks // otherwise two members could keep asking each other
-	if e.Asks || differs && !repeated {
+
+	t.Unconfirmed = false
+	p.Version = e.Version
+	p.Stated = e.Digest
+	if e.Asks {
+		p.Ask = false // otherwise two members could keep asking each other
+	}
+
+	isNewDifference := differs && !repeated
+	if e.Asks || isNewDifference {
 		t.request(e.From, Notice{Kind: NoticeState, Replaces: true})
 	}
 }
@@ -112,24 +145,37 @@ type Heard struct {
 }
 
 func (e Heard) apply(t *transition) error {
-	switch {
-	case t.Status != Joined || t.Members.index(e.From) < 0:
-	case !t.Members.Has(e.From):
+	sender, known := t.Members.Find(e.From)
+	if t.Status != Joined || !known {
+		return nil
+	}
+	if sender.Gone {
 		t.request(e.From, Notice{Kind: NoticeState})
-	case e.Number == t.Number: // after a restore, the post may be as old as the backup
-		if t.Unconfirmed && !e.Legacy || t.hasPending() && t.Peer(e.From).Told != t.digest() {
+		return nil
+	}
+
+	p := t.Peer(e.From)
+	if e.Number == t.Number {
+		// An equal number does not confirm a restored room, because the post may be as old as the backup.
+		needsConfirmation := t.Unconfirmed && !e.Legacy
+		mayLackStatement := t.hasPending() && p.Told != t.digest()
+		if needsConfirmation || mayLackStatement {
 			t.request(e.From, Notice{Kind: NoticeState})
 		}
-	default:
+		return nil
+	}
+
+	// A post has no term, so it must not overwrite a later term that is known for its number.
+	knownToBeAhead := p.Number == e.Number && p.after(t.Version)
+	if !knownToBeAhead {
 		assumed := Version{Number: e.Number}
 		if e.Number > t.Number {
 			assumed.Term = t.Term
 		}
-		if p := t.Peer(e.From); p.Number != e.Number || !p.after(t.Version) { // a post does not show a later term
-			t.assume(e.From, assumed)
-		}
-		t.request(t.comparesWith(e), Notice{Kind: NoticeState})
+		t.assumeVersion(e.From, assumed)
 	}
+
+	t.request(t.peerToCompareWith(e), Notice{Kind: NoticeState})
 	return nil
 }
 
@@ -141,14 +187,18 @@ type Rejected struct {
 }
 
 func (e Rejected) apply(t *transition) error {
-	if t.Status != Joined || !t.Members.Has(e.By) {
+	if !t.sharesRoomWith(e.By) {
 		return nil
 	}
-	p := t.peer(e.By)
-	if p.Version = (Version{}); !e.Legacy && p.Dispute == NoDispute {
+
+	p := t.editPeer(e.By)
+	p.Version = Version{} // the next sync assumes that the member has nothing
+	if !e.Legacy && p.Dispute == NoDispute {
 		p.Dispute = RejectedPost
 	}
-	t.request(e.By, Notice{Kind: NoticeState, Replaces: true}) // a sync in flight may not ask for an answer
+
+	// A sync in flight is replaced, because it might not ask for an answer.
+	t.request(e.By, Notice{Kind: NoticeState, Replaces: true})
 	return nil
 }
 
@@ -158,7 +208,8 @@ type Posted struct{}
 
 func (Posted) apply(t *transition) error {
 	for i := range t.Peers {
-		if p := &t.Peers[i]; p.Dispute != NoDispute && t.Status == Joined && t.Members.Has(p.ACEID) {
+		p := &t.Peers[i]
+		if p.Dispute != NoDispute && t.sharesRoomWith(p.ACEID) {
 			p.Ask = true
 			t.request(p.ACEID, Notice{Kind: NoticeState})
 		}
@@ -175,29 +226,35 @@ type Compare struct {
 
 func (e Compare) apply(t *transition) error {
 	if e.InFull {
-		t.assume(e.With, Version{})
+		t.assumeVersion(e.With, Version{})
 	}
-	if !e.IfOther || t.Peer(e.With).Version != t.Version {
-		t.request(e.With, Notice{Kind: NoticeState, Replaces: e.InFull})
+
+	hasThisVersion := t.Peer(e.With).Version == t.Version
+	if e.IfOther && hasThisVersion {
+		return nil
 	}
+	t.request(e.With, Notice{Kind: NoticeState, Replaces: e.InFull})
 	return nil
 }
 
-// Queued says that a [NoticeState] has got its content. Nothing becomes owed by it.
+// Queued says that a [NoticeState] has got its content. It causes no notice.
 type Queued struct{ To string }
 
 func (e Queued) apply(t *transition) error {
-	t.peer(e.To).Told = t.currentDigest()
+	t.editPeer(e.To).Told = t.currentDigest()
 	return nil
 }
 
 // Delivered says that a [NoticeState] has a receipt. The member is assumed to have the version that it
-// was sent; if it has not, it answers. Nothing becomes owed by it.
+// was sent; if it has not, it answers. It causes no notice.
 type Delivered struct{ To string }
 
 func (e Delivered) apply(t *transition) error {
-	p := t.peer(e.To)
-	if p.Ask = false; p.Told == t.currentDigest() && t.after(p.Version) {
+	p := t.editPeer(e.To)
+	p.Ask = false
+
+	gotCurrentState := p.Told == t.currentDigest()
+	if gotCurrentState && t.after(p.Version) {
 		p.Version = t.Version
 	}
 	return nil
@@ -213,22 +270,29 @@ type Doubt struct {
 }
 
 // Doubt returns the reasons to warn the user. It reads no statements.
-func (s *State) Doubt() (d Doubt) {
+func (s *State) Doubt() Doubt {
 	if s.Status != Joined {
-		return d
+		return Doubt{}
 	}
-	if len(s.Members.Present()) > 1 {
-		d.Restored, d.Inherited = s.Unconfirmed, s.owns() && !s.hasRoster()
+
+	hasOtherMembers := len(s.Members.Present()) > 1
+	doubt := Doubt{
+		Restored:  hasOtherMembers && s.Unconfirmed,
+		Inherited: hasOtherMembers && s.owns() && !s.hasRoster(),
+		Ownerless: !s.Members.Has(s.Owner),
 	}
-	d.Ownerless = !s.Members.Has(s.Owner)
+
 	for _, p := range s.Peers {
-		switch {
-		case p.Dispute == NoDispute && !p.after(s.Version) || !s.Members.Has(p.ACEID):
-		case p.Dispute == RejectedPost:
-			d.Rejecters = append(d.Rejecters, p.ACEID)
-		default:
-			d.Members = append(d.Members, p.ACEID)
+		disagrees := p.Dispute != NoDispute || p.after(s.Version)
+		if !disagrees || !s.Members.Has(p.ACEID) {
+			continue
+		}
+
+		if p.Dispute == RejectedPost {
+			doubt.Rejecters = append(doubt.Rejecters, p.ACEID)
+		} else {
+			doubt.Members = append(doubt.Members, p.ACEID)
 		}
 	}
-	return d
+	return doubt
 }

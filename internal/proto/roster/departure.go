@@ -10,7 +10,12 @@ type Departure struct {
 
 // Departure returns what a leave or a removal says.
 func (s *Statement) Departure() Departure {
-	return Departure{Left: s.Kind == KindLeave, Of: s.Members[0].Joined, At: s.Members[0].JoinedAt, Term: s.Term}
+	return Departure{
+		Left: s.Kind == KindLeave,
+		Of:   s.Members[0].Joined,
+		At:   s.Members[0].JoinedAt,
+		Term: s.Term,
+	}
 }
 
 // Ends reports whether a departure ends the membership of an entry in a list of some term. No other
@@ -21,7 +26,8 @@ func (s *Statement) Departure() Departure {
 // number only if that began before the time of leaving.
 func (d Departure) Ends(m Member, term int64) bool {
 	if d.Left {
-		return m.Joined == d.Of || m.Joined < d.Of && m.JoinedAt <= d.At
+		beganEarlier := m.Joined < d.Of && m.JoinedAt <= d.At
+		return m.Joined == d.Of || beganEarlier
 	}
 	return m.Joined <= d.Of && term <= d.Term
 }
@@ -36,8 +42,17 @@ func (s *State) endedBy(m Member) *Held {
 
 // removal returns an owner's statement that a member is gone.
 func (s *State) removal(owner string, v Version, m Member) Held {
-	m.Gone, v.Number = true, max(v.Number, Number(m.Joined))
-	return Held{Signed: Signed{Statement: Statement{Kind: KindRemoval, Room: s.Room, Signer: owner, Version: v, Members: Members{m}}}, Slot: SlotDeparture}
+	m.Gone = true
+	v.Number = max(v.Number, Number(m.Joined)) // no entry may be newer than its statement
+
+	removal := Statement{
+		Kind:    KindRemoval,
+		Room:    s.Room,
+		Signer:  owner,
+		Version: v,
+		Members: Members{m},
+	}
+	return Held{Signed: Signed{Statement: removal}, Slot: SlotDeparture}
 }
 
 // leave returns a member's statement that it has left at some time.

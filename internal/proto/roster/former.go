@@ -1,18 +1,25 @@
 package roster
 
-// holdLeaves holds the new leaves of a message that have a valid signature, for a former member to pass
-// on. A leaver tells the members that it knows, and after an absence all of those may be gone themselves.
-//
-// The list of a former member does not change. A deleted room has none, so it takes only the sender's leave.
+// holdLeaves keeps the new, validly signed leaves of a message, so that a former member can pass them
+// on. A leaver notifies only the members that it knows, and after an absence all of those may be gone.
+// The former member's own list does not change.
 func (t *transition) holdLeaves(m *Message) {
-	for _, r := range m.Statements {
-		leaver, _ := t.Members.Find(r.Signer)
-		if t.Deleted && r.Signer == m.From {
+	for _, signed := range m.Statements {
+		if signed.Kind != KindLeave {
+			continue
+		}
+
+		leaver, _ := t.Members.Find(signed.Signer)
+		if t.Deleted && signed.Signer == m.From {
+			// A deleted room has no list, so it accepts only the sender's own leave.
 			leaver = Member{ACEID: m.From}
 		}
-		if r.Kind == KindLeave && leaver.present() && r.Departure().Ends(leaver, t.Term) && t.endedBy(leaver) == nil && r.proven() {
-			t.hold(Held{Signed: r, Slot: SlotDeparture, Pending: true})
-			t.newLeave = true
+
+		endsMembership := leaver.present() && signed.Departure().Ends(leaver, t.Term)
+		alreadyHeld := t.endedBy(leaver) != nil
+		if endsMembership && !alreadyHeld && signed.proven() {
+			t.hold(Held{Signed: signed, Slot: SlotDeparture, Pending: true})
+			t.passesLeavesOn = true
 		}
 	}
 }
@@ -25,13 +32,15 @@ func (s *State) mayOwn(peer string) bool {
 	if s.Status != "" && s.hasRoster() {
 		return peer == s.Owner
 	}
-	return s.lastTransfer("").Members.Has(peer)
+	return s.lastTransfer(anySigner).Members.Has(peer)
 }
 
-// correctSender answers a peer that still takes this identity for a member, unless that peer has invited
-// it again.
+// correctSender sends this identity's departure to a peer that still regards it as a member, unless
+// that peer has invited it again.
 func (t *transition) correctSender(m *Message) {
-	if !m.Consent.Invited && t.Invitation == nil && (t.DepartureOf(t.Self) != nil || t.Status == Left) {
+	invitedAgain := m.Consent.Invited || t.Invitation != nil
+	hasDeparture := t.DepartureOf(t.Self) != nil || t.Status == Left
+	if hasDeparture && !invitedAgain {
 		t.request(m.From, Notice{Kind: NoticeDeparture, Replaces: true})
 	}
 }
@@ -41,21 +50,30 @@ func (t *transition) correctSender(m *Message) {
 // identity has lost its second join in one.
 func (t *transition) declineTransfer(e *Sync) {
 	held := t.DepartureOf(t.Self)
-	if e.Owner != t.Self || held == nil || held.Term >= e.Term {
+	departedBeforeTerm := held != nil && held.Term < e.Term
+	if e.Owner != t.Self || !departedBeforeTerm {
 		return
 	}
-	// The roster is not verified, so the leave must not end a membership that can still begin.
-	own, at := held.Members[0], t.now
+
+	own := held.Members[0]
 	roster, listed := e.rosterWith(t.Self)
-	if m, _ := roster.Members.Find(t.Self); listed && !e.Consent.Open && m.Joined > own.Joined && Number(m.Joined) < at.number() {
-		own.Joined = m.Joined
+	claimed, _ := roster.Members.Find(t.Self)
+	showsLaterJoin := listed && claimed.Joined > own.Joined
+
+	// The roster is not verified, so the leave must not end a membership that can still begin.
+	canStillBegin := e.Consent.Open || Number(claimed.Joined) >= t.now.number()
+	if showsLaterJoin && !canStillBegin {
+		own.Joined = claimed.Joined
 	} else if held.Kind == KindLeave {
-		return
+		return // a new leave would name the same membership
 	}
+
+	leftAt := t.now
 	if e.Consent.Open {
-		at = 0 // the leave then ends only the membership that it names
+		leftAt = 0 // the leave then ends only the membership that it names
 	}
-	leave := t.leave(held.Version, own, at)
+
+	leave := t.leave(held.Version, own, leftAt)
 	leave.Pending = held.Pending
 	t.hold(leave)
 }
@@ -64,33 +82,45 @@ func (t *transition) declineTransfer(e *Sync) {
 // restore, and has handed the room over without it. The sender then gets a removal like any former member.
 func (t *transition) recallSender(m *Message) (recalled bool) {
 	roster, listed := m.rosterWith(m.From)
-	if !listed || t.Members.index(m.From) >= 0 || roster.Signer != t.Self || roster.Term >= t.RosterTerm || !roster.proven() {
+	if !listed || t.Members.hasEntry(m.From) {
 		return false
 	}
+
+	isOwnEarlierRoster := roster.Signer == t.Self && roster.Term < t.RosterTerm
+	if !isOwnEarlierRoster || !roster.proven() {
+		return false
+	}
+
 	entry, _ := roster.Members.Find(m.From)
 	entry.Gone = true
 	t.merge(Members{entry})
 	return true
 }
 
-// removalFor signs a new removal for a former member, which ends any membership of the last term that this
-// identity has owned. A restore may have lost the first removal, or the whole membership. A former owner
-// signs none if it holds a departure, or if its list is older than its transfer and may lack a second join.
+// removalFor returns a new removal for a former member, because a restore may have lost the first
+// removal or the whole membership. It ends any membership of the last term that this identity has
+// owned. removalFor reports false if this identity must not sign one.
 func (s *State) removalFor(m Member) (Held, bool) {
-	v := s.Version
+	version := s.Version
 	if !s.owns() {
-		transfer, held := s.lastTransfer(s.Self), s.DepartureOf(m.ACEID)
-		if transfer.Term == 0 || held != nil && held.Departure().Of >= m.Joined || s.RosterTerm < transfer.Term && s.Number != transfer.Number {
+		transfer := s.lastTransfer(s.Self)
+		held := s.DepartureOf(m.ACEID)
+
+		neverOwned := transfer.Term == 0
+		hasDeparture := held != nil && held.Departure().Of >= m.Joined
+		listIsStale := s.RosterTerm < transfer.Term && s.Number != transfer.Number // it may lack a second join
+		if neverOwned || hasDeparture || listIsStale {
 			return Held{}, false
 		}
-		v = Version{transfer.Term - 1, transfer.Number}
+		version = transfer.handedOverVersion()
 	}
-	m.Joined = max(m.Joined, Membership(v.Number))
-	return s.removal(s.Self, v, m), true
+
+	m.Joined = max(m.Joined, Membership(version.Number))
+	return s.removal(s.Self, version, m), true
 }
 
 // OutlastsDeletion reports whether a statement is kept when its room is deleted. A former owner also keeps
 // its own while it has queued notices, because the members may still lack them.
 func (s *State) OutlastsDeletion(h *Held) bool {
-	return h.Slot == SlotSuccession || h.Slot == SlotDeparture && h.subject() == s.Self || h.isPendingLeave()
+	return h.Slot == SlotSuccession || h.isDepartureOf(s.Self) || h.isPendingLeave()
 }

@@ -16,17 +16,25 @@ type Consent struct {
 // newcomer trusts the identity that has admitted it. A roster that it has not asked for is an invitation.
 func (t *transition) enterAsNewcomer(m *Message) {
 	roster, listed := m.rosterWith(t.Self)
+	if !listed {
+		return
+	}
+
 	own, _ := roster.Members.Find(t.Self)
-	if d, departed := t.ownDeparture(); !listed || departed && d.Ends(own, roster.Term) {
+	departure, departed := t.ownDeparture()
+	if departed && departure.Ends(own, roster.Term) {
 		return // the sender has missed the departure
 	}
+
 	t.UsedJoins = m.Consent.Joined
-	if !m.Consent.Joined && !m.Consent.Accepted {
+	askedToEnter := m.Consent.Joined || m.Consent.Accepted
+	if !askedToEnter {
 		if m.Owner == m.From {
 			t.Invitation = &roster.Statement
 		}
 		return
 	}
+
 	formerOwner := t.Owner
 	t.State = State{Self: t.Self, Room: t.Room, Status: Joined}
 	t.enter(roster)
@@ -35,45 +43,64 @@ func (t *transition) enterAsNewcomer(m *Message) {
 	}
 }
 
-// ownDeparture returns the end of this identity's last membership. There is no statement if only a
-// roster has shown it.
+// ownDeparture returns the end of a former member's last membership. It reports false if this
+// identity has never been a member.
 func (s *State) ownDeparture() (Departure, bool) {
 	if h := s.DepartureOf(s.Self); h != nil {
 		return h.Departure(), true
 	}
-	own, was := s.Members.Find(s.Self)
-	return Departure{Left: s.Status == Left, Of: own.Joined, At: own.JoinedAt, Term: s.Term}, was
+
+	// There is no statement if only a roster has shown the departure.
+	own, wasMember := s.Members.Find(s.Self)
+	departure := Departure{
+		Left: s.Status == Left,
+		Of:   own.Joined,
+		At:   own.JoinedAt,
+		Term: s.Term,
+	}
+	return departure, wasMember
 }
 
-// followConfirmedOwner handles a sender that claims a room which has another owner here. Its answer to a
-// join is only an invitation. It becomes the owner if a person has accepted its invitation.
+// followConfirmedOwner handles a sender that claims to own the room, although this identity follows
+// another owner. The sender becomes the owner if a person has accepted its invitation. Its answer to
+// a join is only such an invitation.
 func (t *transition) followConfirmedOwner(m *Message) (followed bool) {
 	roster, listed := m.rosterWith(t.Self)
 	if !listed || t.Status != Joined {
 		return false
 	}
 	t.UsedJoins = m.Consent.Joined
-	switch {
-	case m.Owner != m.From || roster.Signer != m.From || t.Owner == m.From:
-	case m.Consent.Accepted:
-		t.enter(roster)
-		t.request(m.From, Notice{Kind: NoticeState, Replaces: true}) // it warns of this identity until then
-		return true
-	case m.Consent.Joined:
-		t.Invitation = &roster.Statement
+
+	claimsRoom := m.Owner == m.From && roster.Signer == m.From
+	if !claimsRoom || t.Owner == m.From {
+		return false
 	}
-	return false
+
+	if !m.Consent.Accepted {
+		if m.Consent.Joined {
+			t.Invitation = &roster.Statement
+		}
+		return false
+	}
+
+	t.enter(roster)
+	// The sender warns its user about this identity until it gets the new state.
+	t.request(m.From, Notice{Kind: NoticeState, Replaces: true})
+	return true
 }
 
-// enter follows the signer of a roster without a proof.
+// enter accepts the signer of a roster as the owner, without a transfer that proves it.
 func (t *transition) enter(roster Signed) {
 	if !roster.proven() {
-		roster.Proof = nil
+		roster.Proof = nil // Compose then does not pass the roster on
 	}
-	t.Statements, t.Entered = nil, true
+
+	t.Entered = true
+	t.Statements = nil
 	for i := range t.Peers {
 		t.Peers[i].Dispute = NoDispute
 	}
+
 	t.setOwner(roster.Signer, roster.Term)
 	t.startFrom(roster)
 }
@@ -81,10 +108,17 @@ func (t *transition) enter(roster Signed) {
 // holdEarlierTransfers holds the transfers from before this identity joined, which a trusted sender has
 // passed on. They change nothing here, but another member may need them.
 func (t *transition) holdEarlierTransfers(m *Message) {
-	for _, r := range m.Statements {
-		isHeld := func(h Held) bool { return h.Slot == SlotSuccession && h.Begins == r.Term }
-		if r.Kind == KindTransfer && r.Term <= t.RosterTerm && !slices.ContainsFunc(t.Statements, isHeld) && r.proven() {
-			t.hold(Held{Signed: r, Slot: SlotSuccession, Begins: r.Term})
+	for _, signed := range m.Statements {
+		isEarlierTransfer := signed.Kind == KindTransfer && signed.Term <= t.RosterTerm
+		if !isEarlierTransfer {
+			continue
+		}
+
+		alreadyHeld := slices.ContainsFunc(t.Statements, func(h Held) bool {
+			return h.Slot == SlotSuccession && h.Begins == signed.Term
+		})
+		if !alreadyHeld && signed.proven() {
+			t.hold(Held{Signed: signed, Slot: SlotSuccession, Begins: signed.Term})
 		}
 	}
 }

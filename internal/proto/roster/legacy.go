@@ -30,44 +30,83 @@ type GotLegacyRoster struct {
 	Legacy  bool // the sender has only the first profile; any other must prove its term
 }
 
+// statements translates the message into this identity's removal, a roster, or a roster and a transfer.
 func (e GotLegacyRoster) statements(s *State) ([]Signed, error) {
-	roster := Statement{Kind: KindRoster, Room: e.Room, Signer: e.Owner, Version: e.Version, Title: e.Title, Members: e.Members}
+	roster := Statement{
+		Kind:    KindRoster,
+		Room:    e.Room,
+		Signer:  e.Owner,
+		Version: e.Version,
+		Title:   e.Title,
+		Members: e.Members,
+	}
 	if err := roster.check(); err != nil {
 		return nil, err
 	}
-	if roster.Signer = e.From; e.Owner != e.From {
+
+	handsOver := e.Owner != e.From
+	if handsOver {
+		// The message names the new owner and term, but its list is the sender's last roster.
+		roster.Signer = e.From
 		roster.Term--
 	}
-	if own, _ := e.Members.Find(s.Self); own.Gone {
-		return []Signed{s.removal(e.From, roster.Version, own).Signed}, nil
+
+	own, _ := e.Members.Find(s.Self)
+	if own.Gone {
+		removal := s.removal(e.From, roster.Version, own)
+		return []Signed{removal.Signed}, nil
 	}
-	if e.Owner == e.From {
+	if !handsOver {
 		return []Signed{{Statement: roster}}, nil
 	}
+
 	owner, _ := e.Members.Find(e.Owner)
-	transfer := Statement{Kind: KindTransfer, Room: e.Room, Signer: e.From, Version: e.Version, Members: Members{owner}}
-	return []Signed{{Statement: roster}, {Statement: transfer}}, transfer.check()
+	transfer := Statement{
+		Kind:    KindTransfer,
+		Room:    e.Room,
+		Signer:  e.From,
+		Version: e.Version,
+		Members: Members{owner},
+	}
+	if err := transfer.check(); err != nil {
+		return nil, err
+	}
+	return []Signed{{Statement: roster}, {Statement: transfer}}, nil
 }
 
 func (e GotLegacyRoster) apply(t *transition) error {
-	list, err := e.statements(&t.State)
+	statements, err := e.statements(&t.State)
 	if err != nil {
 		return err
 	}
-	if e.Legacy && t.Status == Joined && t.Owner == e.From && list[0].Term > t.Term {
-		t.setOwner(e.From, list[0].Term) // the room has returned to its owner
+	first := statements[0]
+
+	fromLegacyOwner := e.Legacy && t.Status == Joined && t.Owner == e.From
+	if fromLegacyOwner && first.Term > t.Term {
+		t.setOwner(e.From, first.Term) // the room was transferred, and has returned to this owner
 	}
-	m := Message{From: e.From, Owner: e.Owner, Statements: list, Consent: e.Consent}
-	switch _, err := t.receive(&m); {
-	case err != nil || list[0].Kind != KindRoster:
+
+	m := Message{From: e.From, Owner: e.Owner, Statements: statements, Consent: e.Consent}
+	if _, err := t.receive(&m); err != nil {
 		return err
-	case t.Status != Joined:
+	}
+
+	if first.Kind != KindRoster {
+		return nil // a removal needs no answer
+	}
+	if t.Status != Joined {
 		t.correctSender(&m)
-	case !t.Members.Has(e.From):
-	case e.after(t.Version): // the transfer to the sender is missing
-		t.assume(e.From, e.Version)
+		return nil
+	}
+	if !t.Members.Has(e.From) {
+		return nil
+	}
+
+	lacksTransferToSender := e.after(t.Version)
+	if lacksTransferToSender {
+		t.assumeVersion(e.From, e.Version)
 		t.request(t.Owner, Notice{Kind: NoticeState})
-	default:
+	} else {
 		t.Unconfirmed = false
 	}
 	return nil
@@ -80,12 +119,14 @@ type GotLegacyLeave struct {
 }
 
 func (e GotLegacyLeave) apply(t *transition) error {
-	m, known := t.Members.Find(e.From)
+	leaver, known := t.Members.Find(e.From)
 	if !known {
 		return nil
 	}
-	m.Joined = e.Joined
-	_, err := t.receive(&Message{From: e.From, Statements: []Signed{t.leave(Version{e.Term, t.Number}, m, m.JoinedAt).Signed}})
+
+	leaver.Joined = e.Joined
+	leave := t.leave(Version{Term: e.Term, Number: t.Number}, leaver, leaver.JoinedAt)
+	_, err := t.receive(&Message{From: e.From, Statements: []Signed{leave.Signed}})
 	return err
 }
 
@@ -98,41 +139,74 @@ func (LegacyConfirmed) apply(t *transition) error {
 	return nil
 }
 
-// comparesWith returns whom another roster number concerns, or "". A legacy member passes nothing on, and
-// accepts a roster only from its author.
-func (s *State) comparesWith(e Heard) string {
-	switch {
-	case e.Legacy && e.Number > s.Number:
-		return s.Owner
-	case e.Legacy && !s.owns() && s.lastTransfer(s.Self).Term == 0:
-		return ""
+// peerToCompareWith returns who gets this identity's state after a member has named another roster
+// number, or "" for nobody.
+func (s *State) peerToCompareWith(e Heard) string {
+	if !e.Legacy {
+		return e.From
+	}
+	if e.Number > s.Number {
+		return s.Owner // a legacy member does not pass on its newer roster
+	}
+
+	neverOwned := !s.owns() && s.lastTransfer(s.Self).Term == 0
+	if neverOwned {
+		return "" // a legacy member accepts a roster only from its author
 	}
 	return e.From
 }
 
-// ComposeLegacyRoster returns the roster that stands for a [NoticeState]. If it reports false, a present
-// member sends a present one a report.
+// ComposeLegacyRoster returns the roster that stands for a [NoticeState]. It reports false if there
+// is none. The caller then sends a report instead, if both sides are present members.
 func (s *State) ComposeLegacyRoster(peer string) (LegacyRoster, bool) {
-	r := LegacyRoster{Room: s.Room, Title: s.Title, Owner: s.Owner, Version: s.Version, Members: s.Members}
-	m, known := s.Members.Find(peer)
-	if transfer := s.lastTransfer(s.Self); !known || !s.owns() && s.Peer(peer).Term >= transfer.Term {
-		return r, false
-	} else if !s.owns() { // the peer lacks this identity's transfer
-		r.Owner, r.Version = transfer.subject(), transfer.Version
-		r.Members = append(slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool {
-			return Number(m.Joined) > transfer.Number || m.ACEID == r.Owner
-		}), transfer.Members[0])
+	roster := LegacyRoster{
+		Room:    s.Room,
+		Title:   s.Title,
+		Owner:   s.Owner,
+		Version: s.Version,
+		Members: s.Members,
 	}
-	if m.Gone {
-		owner, _ := r.Members.Find(r.Owner)
-		r.Members, r.Number = Members{owner, m}, max(r.Number, Number(m.Joined))
+	recipient, known := s.Members.Find(peer)
+	if !known {
+		return roster, false
 	}
-	return r, !m.Gone || r.Owner != peer
+
+	if !s.owns() {
+		transfer := s.lastTransfer(s.Self)
+		lacksTransfer := s.Peer(peer).Term < transfer.Term
+		if !lacksTransfer {
+			return roster, false
+		}
+
+		roster.Owner = transfer.subject()
+		roster.Version = transfer.Version
+		roster.Members = s.membersAt(transfer)
+	}
+	if !recipient.Gone {
+		return roster, true
+	}
+
+	// A former member gets a roster with only the owner and itself.
+	owner, _ := roster.Members.Find(roster.Owner)
+	roster.Members = Members{owner, recipient}
+	roster.Number = max(roster.Number, Number(recipient.Joined))
+	return roster, roster.Owner != peer
+}
+
+// membersAt returns the entries that are not newer than a transfer. The new owner has the entry
+// from the transfer itself.
+func (s *State) membersAt(transfer Statement) Members {
+	newOwner := transfer.Members[0]
+	others := slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool {
+		return Number(m.Joined) > transfer.Number || m.ACEID == newOwner.ACEID
+	})
+	return append(others, newOwner)
 }
 
 // ComposeLegacyLeave returns the leave that stands for a [NoticeDeparture]. It reports false unless this
-// identity has left. A room that a legacy release has left has no other form of it.
+// identity has left. If the user left with a legacy release, the leave exists only in this form.
 func (s *State) ComposeLegacyLeave() (LegacyLeave, bool) {
-	d, _ := s.ownDeparture()
-	return LegacyLeave{s.Room, d.Of, d.Term}, d.Left && s.Status != Joined
+	departure, _ := s.ownDeparture()
+	hasLeft := departure.Left && s.Status != Joined
+	return LegacyLeave{Room: s.Room, Joined: departure.Of, Term: departure.Term}, hasLeft
 }

@@ -43,8 +43,11 @@ type Version struct {
 	Number Number `json:"number"`
 }
 
-func (v Version) after(w Version) bool {
-	return v.Term > w.Term || v.Term == w.Term && v.Number > w.Number
+func (v Version) after(other Version) bool {
+	if v.Term != other.Term {
+		return v.Term > other.Term
+	}
+	return v.Number > other.Number
 }
 
 // Membership identifies one stay of a member in a room, by the number of the roster that began it. A
@@ -65,6 +68,9 @@ type Member struct {
 }
 
 func (m Member) present() bool { return m.ACEID != "" && !m.Gone }
+
+// isUndone reports whether rule 4 has undone the entry.
+func (m Member) isUndone() bool { return m.Gone && m.Joined == undone }
 
 // Members are present and former members, in the order of joining.
 type Members []Member
@@ -92,6 +98,9 @@ func (list Members) Has(aceID string) bool {
 	return i >= 0 && !list[i].Gone
 }
 
+// hasEntry reports whether an identity is a present or former member.
+func (list Members) hasEntry(aceID string) bool { return list.index(aceID) >= 0 }
+
 // Present returns the members who have not left or been removed.
 func (list Members) Present() Members {
 	return slices.DeleteFunc(slices.Clone(list), func(m Member) bool { return m.Gone })
@@ -112,22 +121,30 @@ func IsWordRune(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r)
 
 // IsNameRune reports whether the name of a room or a member can contain a character.
 func IsNameRune(r rune) bool {
-	invisible := r >= utf8.RuneSelf && unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
-	return !invisible && (IsWordRune(r) || unicode.IsMark(r) || r == '-' || r == '_')
+	isASCII := r < utf8.RuneSelf
+	invisible := !isASCII && unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
+	if invisible {
+		return false
+	}
+	return IsWordRune(r) || unicode.IsMark(r) || r == '-' || r == '_'
 }
 
 // IsName reports whether s can name a room or a member. It allows no "/", "+", "@" or ".",
 // so that team/bob+backend and a mention at the end of a sentence have one reading.
 func IsName(s string) bool {
 	first, _ := utf8.DecodeRuneInString(s)
-	return IsWordRune(first) && utf8.RuneCountInString(s) <= MaxNameLength && !strings.ContainsFunc(s, func(r rune) bool { return !IsNameRune(r) })
+	if !IsWordRune(first) || utf8.RuneCountInString(s) > MaxNameLength {
+		return false
+	}
+	return !strings.ContainsFunc(s, func(r rune) bool { return !IsNameRune(r) })
 }
 
 // NameFrom turns any text into a name: "Ann Lee" becomes "ann-lee".
 func NameFrom(text, fallback string) string {
 	words := strings.FieldsFunc(Fold(text), func(r rune) bool { return !IsNameRune(r) })
-	name := []rune(strings.TrimLeftFunc(strings.Join(words, "-"), func(r rune) bool { return !IsWordRune(r) }))
-	return cmp.Or(string(name[:min(len(name), MaxNameLength)]), fallback)
+	name := strings.Join(words, "-")
+	name = strings.TrimLeftFunc(name, func(r rune) bool { return !IsWordRune(r) })
+	return cmp.Or(truncate(name, MaxNameLength), fallback)
 }
 
 // Numbered returns name for n = 1, and otherwise name with the suffix -n.
@@ -135,20 +152,29 @@ func Numbered(name string, n int) string {
 	if n == 1 {
 		return name
 	}
-	stem, suffix := []rune(name), "-"+strconv.Itoa(n)
-	return string(stem[:min(len(stem), MaxNameLength-len(suffix))]) + suffix
+
+	suffix := "-" + strconv.Itoa(n)
+	return truncate(name, MaxNameLength-len(suffix)) + suffix
 }
 
-// NameFor returns the name for a member who wishes for one. A former member keeps its name, and
-// nobody else gets it.
-func (list Members) NameFor(aceID, wish string) string {
+// truncate returns at most the first limit code points of a text.
+func truncate(text string, limit int) string {
+	runes := []rune(text)
+	return string(runes[:min(len(runes), limit)])
+}
+
+// NameFor returns a unique name that is based on the requested one. A present or former member
+// keeps its name, and nobody else gets it.
+func (list Members) NameFor(aceID, requested string) string {
 	if m, ok := list.Find(aceID); ok {
 		return m.Name
 	}
-	wish = NameFrom(wish, "member")
+
+	stem := NameFrom(requested, "member")
 	for n := 1; ; n++ {
-		name := Numbered(wish, n)
-		if name != Everybody && !slices.ContainsFunc(list, func(m Member) bool { return m.Name == name }) {
+		name := Numbered(stem, n)
+		taken := slices.ContainsFunc(list, func(m Member) bool { return m.Name == name })
+		if !taken && name != Everybody {
 			return name
 		}
 	}

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
@@ -26,12 +27,13 @@ type Notice struct {
 	ExpiresAt    Time
 }
 
-// How long a notice lasts. Contacts resume for as long as the first.
+// How long a notice lasts. Contacts can resume for as long as OwnerNoticeLifetime.
 const (
 	OwnerNoticeLifetime = 400 * Day // from or to the owner
 	NoticeLifetime      = 30 * Day
 )
 
+// request is a notice for one peer.
 type request struct {
 	peer string
 	Notice
@@ -48,6 +50,8 @@ func (o *Outcome) Recipients() []string {
 	for _, m := range o.Members {
 		peers = append(peers, m.ACEID)
 	}
+
+	// A notice can also go to a peer without an entry, for example after the room was deleted.
 	add := func(peer string) {
 		if !slices.Contains(peers, peer) {
 			peers = append(peers, peer)
@@ -56,56 +60,103 @@ func (o *Outcome) Recipients() []string {
 	for _, r := range o.requests {
 		add(r.peer)
 	}
-	if o.newLeave {
-		for _, m := range o.lastTransfer("").Members {
+	if o.passesLeavesOn {
+		for _, m := range o.lastTransfer(anySigner).Members {
 			add(m.ACEID)
 		}
 	}
 	return peers
 }
 
-// Owed returns the notices that a peer must get after an event.
-func Owed(o *Outcome, peer string) (owed []Notice) {
+// Owed returns the notices that a peer must get after an event, at most one of each kind.
+func Owed(o *Outcome, peer string) []Notice {
 	if peer == o.Self || peer == "" {
 		return nil
 	}
-	p, present := o.Peer(peer), o.Members.Has(peer)
-	untold := p.Told != o.cachedDigest
-	owe := func(n Notice) {
-		n.Replaces, n.ExpiresAt = n.Replaces || untold, o.now+NoticeLifetime
-		if n.Kind != NoticeLeaves && (o.wasOwner || o.Owner == o.Self || o.Owner == peer) {
-			n.ExpiresAt = o.now + OwnerNoticeLifetime
-		}
-		if i := slices.IndexFunc(owed, func(o Notice) bool { return o.Kind == n.Kind }); i >= 0 {
-			owed[i].Replaces, owed[i].IfIntroduced = owed[i].Replaces || n.Replaces, owed[i].IfIntroduced && n.IfIntroduced
-		} else {
-			owed = append(owed, n)
-		}
+
+	var notices []Notice
+	p := o.Peer(peer)
+	if n, needed := o.noticeForMember(p); needed {
+		notices = addNotice(notices, n)
 	}
-	switch {
-	case !present:
-	case o.Published:
-		owe(Notice{Kind: NoticeState})
-	case o.left:
-		owe(Notice{Kind: NoticeDeparture, Replaces: true, IfIntroduced: peer != o.Owner})
-	case o.Status != Joined:
-	case untold && peer == o.Owner && o.hasPending(): // the owner may lack a statement
-		owe(Notice{Kind: NoticeState})
-	case untold && p.after(o.Version) && p.Stated == "": // the peer has named a newer version, and may have its proof
-		owe(Notice{Kind: NoticeState})
-	case o.Entered && peer != o.Owner: // the peer could get a post before the owner's roster, and reject it
-		owe(Notice{Kind: NoticeState, Replaces: true, IfIntroduced: true})
-	}
-	passesOn := func(h Held) bool { return h.isPendingLeave() && h.Signer != peer }
-	if o.newLeave && o.mayOwn(peer) && slices.ContainsFunc(o.Statements, passesOn) {
-		owe(Notice{Kind: NoticeLeaves, Replaces: true})
+	if o.hasLeavesFor(peer) {
+		notices = addNotice(notices, Notice{Kind: NoticeLeaves, Replaces: true})
 	}
 	for _, r := range o.requests {
 		if r.peer == peer {
-			owe(r.Notice)
+			notices = addNotice(notices, r.Notice)
 		}
 	}
-	return owed
+
+	for i := range notices {
+		n := &notices[i]
+		n.ExpiresAt = o.now + o.noticeLifetime(peer, n.Kind)
+		if o.changedSinceSyncTo(p) {
+			n.Replaces = true
+		}
+	}
+	return notices
+}
+
+// noticeForMember returns the notice that a peer needs because it is a present member.
+func (o *Outcome) noticeForMember(p Peer) (n Notice, needed bool) {
+	if !o.Members.Has(p.ACEID) {
+		return Notice{}, false
+	}
+
+	isOwner := p.ACEID == o.Owner
+	switch {
+	case o.Published:
+		return Notice{Kind: NoticeState}, true
+	case o.left:
+		return Notice{Kind: NoticeDeparture, Replaces: true, IfIntroduced: !isOwner}, true
+	case o.Status != Joined:
+		return Notice{}, false
+	}
+
+	mayLackStatement := isOwner && o.hasPending()
+	mayProveNewerVersion := p.after(o.Version) && p.Stated == "" // it has named that version outside a sync
+	if o.changedSinceSyncTo(p) && (mayLackStatement || mayProveNewerVersion) {
+		return Notice{Kind: NoticeState}, true
+	}
+
+	if o.Entered && !isOwner {
+		// Otherwise the peer could get a post before the owner's roster, and reject it.
+		return Notice{Kind: NoticeState, Replaces: true, IfIntroduced: true}, true
+	}
+	return Notice{}, false
+}
+
+// changedSinceSyncTo reports whether the last sync to a peer, if any, had another state.
+func (o *Outcome) changedSinceSyncTo(p Peer) bool { return p.Told != o.currentDigest() }
+
+// hasLeavesFor reports whether a former member must pass leaves on to a peer that may own the room.
+func (o *Outcome) hasLeavesFor(peer string) bool {
+	if !o.passesLeavesOn || !o.mayOwn(peer) {
+		return false
+	}
+	return slices.ContainsFunc(o.Statements, func(h Held) bool { return h.isPendingLeave() && h.Signer != peer })
+}
+
+// addNotice appends a notice, or merges it into the one of the same kind.
+func addNotice(notices []Notice, n Notice) []Notice {
+	i := slices.IndexFunc(notices, func(other Notice) bool { return other.Kind == n.Kind })
+	if i < 0 {
+		return append(notices, n)
+	}
+
+	merged := &notices[i]
+	merged.Replaces = merged.Replaces || n.Replaces
+	merged.IfIntroduced = merged.IfIntroduced && n.IfIntroduced
+	return notices
+}
+
+func (o *Outcome) noticeLifetime(peer string, kind NoticeKind) Time {
+	involvesOwner := o.wasOwner || o.Owner == o.Self || o.Owner == peer
+	if involvesOwner && kind != NoticeLeaves {
+		return OwnerNoticeLifetime
+	}
+	return NoticeLifetime
 }
 
 // Content is the content of a sync. Its statements are in the order in which they are sent.
@@ -119,30 +170,41 @@ type Content struct {
 
 // Compose returns the sync for a notice. It reports false if the notice needs no sync any more.
 func (s *State) Compose(peer string, kind NoticeKind) (c Content, needed bool) {
-	present, p := s.Members.Has(peer), s.Peer(peer)
-	switch {
-	case kind == NoticeDeparture && (s.Status == Joined || s.DepartureOf(s.Self) == nil):
-		return c, false
-	case kind == NoticeState && s.Status != Joined && present: // the departure has the same statements
-		return c, false
-	case s.Status == Joined && present:
-		c = Content{Owner: s.Owner, Version: s.Version, Digest: s.currentDigest()}
-		c.Asks = s.Unconfirmed || p.Ask || p.after(s.Version) || p.Dispute == RejectedPost
+	isMember := s.Status == Joined
+	hasDeparture := !isMember && s.DepartureOf(s.Self) != nil
+	if kind == NoticeDeparture && !hasDeparture {
+		return Content{}, false
 	}
-	if m, _ := s.Members.Find(peer); m.Gone {
-		c.Statements = s.proofOfDeparture(m)
+
+	recipient, _ := s.Members.Find(peer)
+	if kind == NoticeState && !isMember && recipient.present() {
+		return Content{}, false // the notice of the departure has the same statements
+	}
+
+	p := s.Peer(peer)
+	if isMember && recipient.present() {
+		c = Content{
+			Owner:   s.Owner,
+			Version: s.Version,
+			Digest:  s.currentDigest(),
+			Asks:    s.Unconfirmed || p.Ask || p.after(s.Version) || p.Dispute == RejectedPost,
+		}
+	}
+
+	if recipient.Gone {
+		c.Statements = s.proofOfDeparture(recipient)
 	} else {
-		c.Statements = s.missedBy(peer, m, p.Version)
+		c.Statements = s.missedBy(p, recipient)
 	}
+
+	// This identity can sign its own statements, but cannot pass on another's unsigned ones.
 	c.Statements = slices.DeleteFunc(c.Statements, func(h Held) bool { return h.Proof == nil && h.Signer != s.Self })
-	slices.SortStableFunc(c.Statements, func(a, b Held) int {
-		x, y := a.position(), b.position()
-		return slices.Compare(x[:], y[:])
-	})
+	slices.SortStableFunc(c.Statements, func(a, b Held) int { return a.position().compare(b.position()) })
 	return c, true
 }
 
-// currentDigest is digest for a state that the running event does not change.
+// currentDigest returns the digest, from the cache if possible. An event that has changed the owner,
+// the version or the members must call digest instead.
 func (s *State) currentDigest() string {
 	if s.cachedDigest != "" {
 		return s.cachedDigest
@@ -150,64 +212,98 @@ func (s *State) currentDigest() string {
 	return s.digest()
 }
 
-// position orders statements so that a receiver follows each signer when it reads its statement.
-func (h *Held) position() [3]int64 {
-	switch {
-	case h.Slot == SlotSuccession:
-		return [3]int64{h.Begins - 1, 2}
-	case h.Kind == KindLeave:
-		return [3]int64{math.MaxInt64}
-	case h.Kind == KindRemoval:
-		return [3]int64{h.Term, 0}
-	}
-	return [3]int64{h.Term, 1, int64(h.Number)}
+// position is the sort key of a statement in a sync.
+type position struct {
+	term   int64
+	group  int
+	number Number
 }
 
-// missedBy selects the statements that a peer with some version may lack. m is zero for an unlisted peer,
-// which must not learn of the members. A deleted room lists them only in its roster.
-func (s *State) missedBy(peer string, m Member, has Version) (list []Held) {
-	listed := m.present() || slices.ContainsFunc(s.Statements, func(h Held) bool { return h.Slot == SlotRoster && h.Members.Has(peer) })
+// position orders statements so that each signer is the receiver's owner when its statement is read.
+// A term has its removals, then its rosters, and then the statement that ends it. Leaves come last.
+func (h *Held) position() position {
+	const (
+		removals = iota
+		rosters
+		succession
+	)
+
+	switch {
+	case h.Slot == SlotSuccession:
+		return position{term: h.Begins - 1, group: succession}
+	case h.Kind == KindLeave:
+		return position{term: math.MaxInt64}
+	case h.Kind == KindRemoval:
+		return position{term: h.Term, group: removals}
+	}
+	return position{term: h.Term, group: rosters, number: h.Number}
+}
+
+func (p position) compare(other position) int {
+	return cmp.Or(
+		cmp.Compare(p.term, other.term),
+		cmp.Compare(p.group, other.group),
+		cmp.Compare(p.number, other.number),
+	)
+}
+
+// missedBy selects the statements that a peer may lack. entry is zero if the peer has none.
+func (s *State) missedBy(p Peer, entry Member) []Held {
+	// An unlisted peer must not learn of the members. A deleted room lists them only in its roster.
+	listsPeer := func(h Held) bool { return h.Slot == SlotRoster && h.Members.Has(p.ACEID) }
+	listed := entry.present() || slices.ContainsFunc(s.Statements, listsPeer)
+
+	var list []Held
 	for _, h := range s.Statements {
 		var missed bool
 		switch {
 		case h.Slot == SlotSuccession:
-			missed = h.Begins > has.Term
-		case h.Slot == SlotDeparture && h.subject() == s.Self:
+			missed = h.Begins > p.Term
+		case h.isDepartureOf(s.Self):
 			missed = s.Status != Joined
 		case s.Status == Removed:
 			missed = h.isPendingLeave()
 		case h.Slot == SlotRoster:
-			missed = listed && (h.Pending || has != s.Version || s.Deleted)
+			mayLack := h.Pending || p.Version != s.Version || s.Deleted
+			missed = listed && mayLack
 		case h.Kind == KindLeave:
 			missed = h.Pending
-		default:
-			missed = (listed || h.subject() == peer) && (h.Pending || h.Number >= max(has.Number, Number(m.Joined)))
+		default: // a removal
+			maySee := listed || h.subject() == p.ACEID
+			mayLack := h.Pending || h.Number >= max(p.Number, Number(entry.Joined))
+			missed = maySee && mayLack
 		}
 		if missed {
 			list = append(list, h)
 		}
 	}
-	if m.present() && s.owns() && s.hasRoster() {
+
+	if entry.present() && s.owns() && s.hasRoster() {
 		list = append(list, s.ownRoster())
 	}
 	return list
 }
 
-// proofOfDeparture selects a former member's own departure and the transfers that prove it. If this
-// identity is gone too, it adds its own, because the peer may have joined again and may still list it.
-func (s *State) proofOfDeparture(m Member) (list []Held) {
+// proofOfDeparture selects a former member's own departure and the transfers that prove it.
+func (s *State) proofOfDeparture(m Member) []Held {
+	var list []Held
 	if held := s.DepartureOf(m.ACEID); held != nil {
 		list = append(list, *held)
 	}
-	if removal, signs := s.removalFor(m); signs {
+	if removal, ok := s.removalFor(m); ok {
 		list = append(list, removal)
 	}
-	var term int64
+
+	var lastTerm int64
 	for _, h := range list {
-		term = max(term, h.Term)
+		lastTerm = max(lastTerm, h.Term)
 	}
+
 	for _, h := range s.Statements {
-		if h.Slot == SlotSuccession && h.Begins <= term || h.Slot == SlotDeparture && h.subject() == s.Self && s.Status != Joined {
+		provesOwner := h.Slot == SlotSuccession && h.Begins <= lastTerm
+		// The peer may have joined again, and may still list this identity as present.
+		isOwnDeparture := s.Status != Joined && h.isDepartureOf(s.Self)
+		if provesOwner || isOwnDeparture {
 			list = append(list, h)
 		}
 	}

@@ -20,25 +20,37 @@ var (
 type Create struct{ Title, OwnName, Relay string }
 
 func (e Create) apply(t *transition) error {
-	t.Status, t.Owner, t.Title = Joined, t.Self, e.Title
-	return Admit{{ACEID: t.Self, Name: e.OwnName, Relay: e.Relay}}.apply(t)
+	t.Status = Joined
+	t.Owner = t.Self
+	t.Title = e.Title
+
+	creator := Member{ACEID: t.Self, Name: e.OwnName, Relay: e.Relay}
+	return Admit{creator}.apply(t)
 }
 
 // Admit adds members, with one new roster. Their Joined is ignored, and their JoinedAt is now unless it is set.
 type Admit []Member
 
 func (e Admit) apply(t *transition) error {
-	if err := t.checkOwner(""); err != nil {
+	if err := t.checkOwner(); err != nil {
 		return err
 	}
+
 	for _, m := range e {
-		m.Name, m.Joined, m.JoinedAt = t.Members.NameFor(m.ACEID, m.Name), Membership(t.nextNumber()), cmp.Or(m.JoinedAt, t.now)
-		if old, _ := t.Members.Find(m.ACEID); old.present() { // it has lost the room, and joins again
+		t.advanceNumber()
+		m.Name = t.Members.NameFor(m.ACEID, m.Name)
+		m.Joined = Membership(t.Number)
+		m.JoinedAt = cmp.Or(m.JoinedAt, t.now)
+
+		old, _ := t.Members.Find(m.ACEID)
+		if old.present() { // the member has lost its data, and joins again
 			m.JoinedAt = old.JoinedAt
 		}
+
 		t.setMember(m)
-		t.assume(m.ACEID, Version{})
+		t.assumeVersion(m.ACEID, Version{})
 	}
+
 	t.Admitted = true
 	t.publish()
 	return nil
@@ -48,10 +60,14 @@ func (e Admit) apply(t *transition) error {
 type Remove struct{ ACEID string }
 
 func (e Remove) apply(t *transition) error {
-	if err := t.checkOwner(e.ACEID); err != nil {
+	if err := t.checkOwner(); err != nil {
 		return err
 	}
-	m, _ := t.Members.Find(e.ACEID)
+	m, err := t.otherMember(e.ACEID)
+	if err != nil {
+		return err
+	}
+
 	t.expel(m)
 	t.publish()
 	return nil
@@ -61,9 +77,10 @@ func (e Remove) apply(t *transition) error {
 type Rename struct{ Title string }
 
 func (e Rename) apply(t *transition) error {
-	if err := t.checkOwner(""); err != nil {
+	if err := t.checkOwner(); err != nil {
 		return err
 	}
+
 	t.Title = e.Title
 	t.publish()
 	return nil
@@ -85,21 +102,39 @@ func (e Moved) apply(t *transition) error {
 type Transfer struct{ To string }
 
 func (e Transfer) apply(t *transition) error {
-	if err := t.checkOwner(e.To); err != nil {
+	if err := t.checkOwner(); err != nil {
 		return err
 	}
-	if t.Unconfirmed { // two transfers for one term would split the room, and a backup may have lost the first
+	newOwner, err := t.otherMember(e.To)
+	if err != nil {
+		return err
+	}
+	if t.Unconfirmed {
+		// Two transfers for one term would split the room, and the backup may lack the first.
 		return fault.Wrap(fault.NotPermitted, ErrUnconfirmed)
 	}
+
 	t.publish()
 	t.hold(t.ownRoster())
-	next, _ := t.Members.Find(e.To)
-	own, _ := t.Members.Find(t.Self)
-	successors := append(Members{next, own}, slices.DeleteFunc(t.Members.Present(), func(m Member) bool { return m == next || m == own })...)
-	t.beginTerm(Signed{Statement: Statement{
-		Kind: KindTransfer, Room: t.Room, Signer: t.Self, Version: Version{t.Term + 1, t.Number}, Members: successors[:min(len(successors), maxSuccessors)],
-	}}, e.To)
+
+	transfer := Statement{
+		Kind:    KindTransfer,
+		Room:    t.Room,
+		Signer:  t.Self,
+		Version: Version{Term: t.Term + 1, Number: t.Number},
+		Members: t.successors(newOwner),
+	}
+	t.beginTerm(Signed{Statement: transfer}, e.To)
 	return nil
+}
+
+// successors returns the entries of a transfer: the new owner, and then its substitutes.
+func (s *State) successors(newOwner Member) Members {
+	own, _ := s.Members.Find(s.Self)
+	others := slices.DeleteFunc(s.Members.Present(), func(m Member) bool { return m == newOwner || m == own })
+
+	all := append(Members{newOwner, own}, others...)
+	return all[:min(len(all), maxSuccessors)]
 }
 
 // Leave ends this identity's membership.
@@ -112,6 +147,7 @@ func (Leave) apply(t *transition) error {
 	if t.owns() && len(t.Members.Present()) > 1 {
 		return fault.Wrap(fault.NotPermitted, ErrOwnerStays)
 	}
+
 	own, _ := t.Members.Find(t.Self)
 	t.hold(t.leave(t.Version, own, t.now))
 	t.depart(own)
@@ -125,7 +161,10 @@ func (Leave) apply(t *transition) error {
 type Restored struct{}
 
 func (Restored) apply(t *transition) error {
-	t.Unconfirmed = t.askAll() || t.Unconfirmed
+	asked := t.askAll()
+	if asked {
+		t.Unconfirmed = true
+	}
 	return nil
 }
 
@@ -140,48 +179,72 @@ func (Missed) apply(t *transition) error {
 
 // askAll asks every other member for its state, and reports whether there is one.
 func (t *transition) askAll() (asked bool) {
+	if t.Status != Joined {
+		return false
+	}
+
 	for _, m := range t.Members.Present() {
-		if t.Status == Joined && m.ACEID != t.Self {
-			asked, t.peer(m.ACEID).Ask = true, true
-			t.request(m.ACEID, Notice{Kind: NoticeState, Replaces: true})
+		if m.ACEID == t.Self {
+			continue
 		}
+		t.editPeer(m.ACEID).Ask = true
+		t.request(m.ACEID, Notice{Kind: NoticeState, Replaces: true})
+		asked = true
 	}
 	return asked
 }
 
-// checkOwner checks that this identity owns the room, and that other is "" or another present member.
-func (s *State) checkOwner(other string) error {
-	switch {
-	case s.Status != Joined:
+// checkOwner checks that this identity owns the room. Code: not_permitted.
+func (s *State) checkOwner() error {
+	if s.Status != Joined {
 		return fault.Wrap(fault.NotPermitted, ErrNotMember)
-	case !s.owns():
+	}
+	if !s.owns() {
 		return fault.Wrap(fault.NotPermitted, ErrNotOwner)
-	case other != "" && (other == s.Self || !s.Members.Has(other)):
-		return fault.New(fault.InvalidArgument, "%s is not another member of the room", other)
 	}
 	return nil
 }
 
-func (t *transition) nextNumber() Number {
+// otherMember returns a present member other than this identity. Code: invalid_argument.
+func (s *State) otherMember(aceID string) (Member, error) {
+	m, _ := s.Members.Find(aceID)
+	if aceID == s.Self || !m.present() {
+		return Member{}, fault.New(fault.InvalidArgument, "%s is not another member of the room", aceID)
+	}
+	return m, nil
+}
+
+// advanceNumber raises the roster number above every known one, and at least to the clock.
+func (t *transition) advanceNumber() {
 	t.Number = max(t.Number+1, t.now.number())
-	for _, m := range t.Members { // an entry may be from a roster that the owner has lost
+
+	// An entry may be from a roster that the owner has lost.
+	for _, m := range t.Members {
 		t.Number = max(t.Number, Number(m.Joined)+1)
 	}
-	return t.Number
 }
 
 // ownRoster returns the owner's statement of the room as it is. The owner does not hold its roster.
 func (s *State) ownRoster() Held {
-	roster := Statement{Kind: KindRoster, Room: s.Room, Signer: s.Self, Version: s.Version, Title: s.Title, Members: slices.Clone(s.Members)}
+	roster := Statement{
+		Kind:    KindRoster,
+		Room:    s.Room,
+		Signer:  s.Self,
+		Version: s.Version,
+		Title:   s.Title,
+		Members: slices.Clone(s.Members),
+	}
 	return Held{Signed: Signed{Statement: roster}, Slot: SlotRoster}
 }
 
+// publish makes the current list a new roster. [Owed] then has a notice for every other member.
 func (t *transition) publish() {
-	t.nextNumber()
+	t.advanceNumber()
 	t.putInForce(&Statement{Version: t.Version, Title: t.Title, Members: t.Members})
 	t.Published = true
 }
 
+// expel removes a member, and requests the notice that carries its removal.
 func (t *transition) expel(m Member) {
 	t.hold(t.removal(t.Self, t.Version, m))
 	t.depart(m)

@@ -28,6 +28,7 @@ func (t *transition) receive(m *Message) (unproven bool, err error) {
 			return false, err
 		}
 	}
+
 	wasMember := t.Status == Joined
 	if !wasMember {
 		t.enterAsNewcomer(m)
@@ -36,43 +37,75 @@ func (t *transition) receive(m *Message) (unproven bool, err error) {
 		t.holdLeaves(m)
 		return false, nil
 	}
+
 	before := t.Version
-	for i, r := range m.Statements {
-		unproven = !t.applyStatement(m.From, r) || unproven
+	for i, statement := range m.Statements {
+		lacksProof := t.applyStatement(m.From, statement)
+		if lacksProof {
+			unproven = true
+		}
 		t.passOverLeavers(m.From, m.Statements[i+1:])
 	}
 	t.startFromHandover(m, before.Term)
-	if wasMember && t.followConfirmedOwner(m) {
-		unproven = false
+
+	if wasMember {
+		followed := t.followConfirmedOwner(m)
+		if followed {
+			unproven = false // the user's confirmation replaces the proof
+		}
 	}
-	if !wasMember || m.From == t.Owner {
+
+	trustsSender := !wasMember || m.From == t.Owner
+	if trustsSender {
 		t.holdEarlierTransfers(m)
 	}
-	t.newLeave = t.Status != Joined
-	// A new owner first needs its predecessor's last roster, because its own replaces that one.
-	changed := t.Version != before || slices.ContainsFunc(t.Changes, func(c Change) bool { return c.Begins() || c.Ends() })
-	if changed && t.owns() && (t.hasRoster() || t.Number >= t.lastTransfer("").Number) {
+
+	// The message may have ended this identity's membership.
+	t.passesLeavesOn = t.Status != Joined
+
+	membersChanged := slices.ContainsFunc(t.Changes, func(c Change) bool { return c.Begins() || c.Ends() })
+	roomChanged := membersChanged || t.Version != before
+	if roomChanged && t.canPublish() {
 		t.publish()
 	}
 	return unproven, nil
 }
 
+// canPublish reports whether this identity answers a received change with a roster. A new owner
+// first needs its predecessor's last roster, because its own replaces that one.
+func (s *State) canPublish() bool {
+	if !s.owns() {
+		return false
+	}
+	return s.hasRoster() || s.Number >= s.lastTransfer(anySigner).Number
+}
+
 // counts reports whether the signer of a statement may make it now. It keeps a former owner and a
 // removed member from changing a room.
-func (s *State) counts(r *Statement) bool {
-	switch {
-	case s.Status != Joined:
+func (s *State) counts(statement *Statement) bool {
+	if s.Status != Joined {
 		return false
-	case r.Kind == KindLeave: // rule 3
-		m, known := s.Members.Find(r.Signer)
-		return known && r.Departure().Ends(m, s.Term)
-	case r.Kind == KindTransfer: // rule 2
-		return r.Signer == s.Owner && r.Term == s.Term+1
-	case r.Signer == s.Owner && r.Term == s.Term: // rule 1
+	}
+
+	byOwner := statement.Signer == s.Owner
+	switch {
+	case statement.Kind == KindLeave: // rule 3
+		leaver, known := s.Members.Find(statement.Signer)
+		return known && statement.Departure().Ends(leaver, s.Term)
+	case statement.Kind == KindTransfer: // rule 2
+		return byOwner && statement.Term == s.Term+1
+	case byOwner && statement.Term == s.Term: // rule 1
 		return true
 	}
-	// Rule 1, for a new owner. Otherwise whoever passes on only the transfer could undo a removal.
-	return s.owns() && !s.hasRoster() && s.isNewest(r) && r.isHandedOverBy(s.lastTransfer("")) && r.Members.Has(s.Self)
+
+	// Rule 1 also lets a new owner accept its predecessor's last roster. Otherwise a member that
+	// passes on only the transfer could undo a removal.
+	isNewOwner := s.owns() && !s.hasRoster()
+	if !isNewOwner {
+		return false
+	}
+	isHandedOver := statement.isHandedOverBy(s.lastTransfer(anySigner))
+	return isHandedOver && s.isNewest(statement) && statement.Members.Has(s.Self)
 }
 
 // isNewest reports whether a roster follows the one in force.
@@ -80,54 +113,79 @@ func (s *State) isNewest(roster *Statement) bool {
 	return roster.Term > s.RosterTerm || roster.Number > s.Number
 }
 
-// isNews reports whether a statement that counts would change the room.
-func (s *State) isNews(r *Statement) bool {
-	if r.Kind == KindLeave {
-		return s.Members.Has(r.Signer)
-	}
-	return r.Kind == KindTransfer || r.Kind == KindRoster && s.isNewest(r) || !s.Members.show(r.Members)
-}
-
-// applyStatement applies a statement if it counts and is new. One that comes from its signer needs no
-// valid signature. It reports false if a change lacked one.
-func (t *transition) applyStatement(from string, r Signed) (ok bool) {
-	if !t.counts(&r.Statement) {
+// wouldChange reports whether a statement that counts would change the room.
+func (s *State) wouldChange(statement *Statement) bool {
+	switch {
+	case statement.Kind == KindLeave:
+		return s.Members.Has(statement.Signer)
+	case statement.Kind == KindTransfer:
+		return true
+	case statement.Kind == KindRoster && s.isNewest(statement):
 		return true
 	}
-	news, wasPending := t.isNews(&r.Statement), false
-	if !news { // a departure is held even if a roster has shown it, to be passed on
-		held := t.DepartureOf(r.subject())
-		if r.Kind == KindRoster || held != nil && held.Departure().Of >= r.Departure().Of {
-			return true
+	return !s.Members.show(statement.Members)
+}
+
+// applyStatement applies a statement if it counts and is new. lacksProof says that the statement
+// would have changed the room, but was skipped because it has no valid signature.
+func (t *transition) applyStatement(from string, signed Signed) (lacksProof bool) {
+	if !t.counts(&signed.Statement) {
+		return false
+	}
+
+	changesRoom := t.wouldChange(&signed.Statement)
+	replacesPending := false
+	if !changesRoom {
+		if signed.Kind == KindRoster {
+			return false
 		}
-		wasPending = held != nil && held.Pending
+
+		// A departure is held even if a roster has shown it, so that it can be passed on.
+		held := t.DepartureOf(signed.subject())
+		alreadyHeld := held != nil && held.Departure().Of >= signed.Departure().Of
+		if alreadyHeld {
+			return false
+		}
+		replacesPending = held != nil && held.Pending
 	}
-	// A former member must not replace the proof of its departure with a statement that has none.
-	if !r.proven() && (r.Signer != from || wasPending) {
-		return !news
+
+	// A statement that comes from its signer needs no valid signature. However, a former member
+	// must not replace the proof of its departure with a statement that has none.
+	needsProof := signed.Signer != from || replacesPending
+	proven := signed.proven()
+	if needsProof && !proven {
+		return changesRoom
 	}
-	switch r.Kind {
+
+	pending := (changesRoom || replacesPending) && signed.Proof != nil
+	switch signed.Kind {
 	case KindRoster:
-		t.applyRoster(r)
+		t.applyRoster(signed)
 	case KindTransfer:
-		t.applyTransfer(r)
+		t.applyTransfer(signed)
 	case KindRemoval:
-		t.hold(Held{Signed: r, Slot: SlotDeparture, Pending: (news || wasPending) && r.Proof != nil})
-		t.merge(r.Members)
+		t.hold(Held{Signed: signed, Slot: SlotDeparture, Pending: pending})
+		t.merge(signed.Members)
 	case KindLeave:
-		t.hold(Held{Signed: r, Slot: SlotDeparture, Pending: (news || wasPending) && r.Proof != nil})
-		if m, _ := t.Members.Find(r.Signer); news { // the entry stays as the owner wrote it
-			t.depart(m)
+		t.hold(Held{Signed: signed, Slot: SlotDeparture, Pending: pending})
+		if changesRoom {
+			leaver, _ := t.Members.Find(signed.Signer) // the entry stays as the owner wrote it
+			t.depart(leaver)
 		}
 	}
-	return true
+	return false
 }
 
 // depart marks an entry as gone. If it is this identity's, the held departure decides the status.
 func (t *transition) depart(m Member) {
 	m.Gone = true
 	t.setMember(m)
-	if h := t.endedBy(m); m.ACEID == t.Self && h != nil && h.Kind == KindLeave {
+	if m.ACEID != t.Self {
+		return
+	}
+
+	departure := t.endedBy(m)
+	if departure != nil && departure.Kind == KindLeave {
 		t.Status = Left
 	}
 }
@@ -140,12 +198,15 @@ func (t *transition) depart(m Member) {
 func (t *transition) applyTransfer(transfer Signed) {
 	if transfer.Signer == t.Self {
 		for _, m := range t.Members.Present() {
+			admittedSince := Number(m.Joined) > transfer.Number
 			// A member that has only lost its data and joined again keeps its time of joining.
-			if Number(m.Joined) > transfer.Number && m.JoinedAt > transfer.Number.Time()-maxClockOffset {
+			isNewcomer := m.JoinedAt > transfer.Number.Time()-maxClockOffset
+			if admittedSince && isNewcomer {
 				t.expel(m)
 			}
 		}
 	}
+
 	t.beginTerm(transfer, transfer.subject())
 	t.merge(transfer.Members)
 }
@@ -159,10 +220,12 @@ func (t *transition) beginTerm(proof Signed, owner string) {
 // applyRoster applies rule 4 to the first roster of a term, and rule 5 to any other. An earlier
 // roster, which a restored owner has lost, stays pending.
 func (t *transition) applyRoster(roster Signed) {
-	if t.RosterTerm < roster.Term {
+	isFirstOfTerm := t.RosterTerm < roster.Term
+	if isFirstOfTerm {
 		t.startFrom(roster)
 		return
 	}
+
 	newest := t.isNewest(&roster.Statement)
 	if newest {
 		t.putInForce(&roster.Statement)
@@ -177,26 +240,41 @@ func (t *transition) startFrom(roster Signed) {
 	t.Statements = slices.DeleteFunc(t.Statements, func(h Held) bool { return h.Slot == SlotRoster })
 	t.putInForce(&roster.Statement)
 	t.hold(Held{Signed: roster, Slot: SlotRoster})
+
 	for _, m := range t.Members {
-		if roster.Members.index(m.ACEID) < 0 && (m.Joined != undone || !m.Gone) {
+		if !roster.Members.hasEntry(m.ACEID) && !m.isUndone() {
 			m.Joined = undone
 			t.depart(m)
 		}
 	}
-	t.adopt(roster.Members, func(m, old Member) bool { return old.ACEID == "" || m.Joined != old.Joined || m.Gone != old.Gone })
+
+	for _, m := range roster.Members {
+		old, known := t.Members.Find(m.ACEID)
+		sameMembership := known && m.Joined == old.Joined && m.Gone == old.Gone
+		if sameMembership {
+			t.updateRelay(m)
+		} else {
+			t.adopt(m, roster.Members)
+		}
+	}
 }
 
 // startFromHandover starts a term from the roster that its transfer hands over, because the new owner
 // may never publish (rule 4). That roster must come in the message that has ended its term, so a former
 // owner cannot use this later.
 func (t *transition) startFromHandover(m *Message, endedTerm int64) {
-	if t.Term == endedTerm || t.RosterTerm != endedTerm || t.Status != Joined || t.owns() {
+	awaitsFirstRoster := t.Term != endedTerm && t.RosterTerm == endedTerm
+	isOrdinaryMember := t.Status == Joined && !t.owns()
+	if !awaitsFirstRoster || !isOrdinaryMember {
 		return
 	}
-	transfer := t.lastTransfer("")
-	for _, r := range m.Statements {
-		if t.Number > transfer.Number && r.Term == endedTerm && r.isHandedOverBy(transfer) && r.Members.Has(t.Self) && r.proven() {
-			t.startFrom(r)
+
+	transfer := t.lastTransfer(anySigner)
+	for _, roster := range m.Statements {
+		changedAfterTransfer := t.Number > transfer.Number // startFrom resets the number
+		isHandedOver := roster.Term == endedTerm && roster.isHandedOverBy(transfer)
+		if changedAfterTransfer && isHandedOver && roster.Members.Has(t.Self) && roster.proven() {
+			t.startFrom(roster)
 		}
 	}
 }
@@ -204,19 +282,16 @@ func (t *transition) startFromHandover(m *Message, endedTerm int64) {
 // putInForce adopts the version of a roster. The statements that it shows are no longer pending, and
 // the disputes that it may have settled end.
 func (t *transition) putInForce(roster *Statement) {
-	t.Title, t.Number, t.RosterTerm = roster.Title, roster.Number, roster.Term
+	t.Title = roster.Title
+	t.Number = roster.Number
+	t.RosterTerm = roster.Term
+
 	for i := range t.Statements {
-		switch h := &t.Statements[i]; h.Slot {
-		case SlotSuccession:
-			h.Pending = h.Pending && h.Begins > roster.Term
-		case SlotRoster:
-			h.Pending = h.Term == roster.Term && !roster.Members.show(h.Members)
-		case SlotDeparture:
-			m, listed := roster.Members.Find(h.subject())
-			h.Pending = h.Pending && (!listed || !m.Gone) && h.Departure().Ends(m, roster.Term)
-		}
+		h := &t.Statements[i]
+		h.Pending = h.isPendingAfter(roster)
 	}
 	t.Statements = slices.DeleteFunc(t.Statements, func(h Held) bool { return h.Slot == SlotRoster && !h.Pending })
+
 	for i := range t.Peers {
 		if t.Peers[i].Dispute != OtherOwner {
 			t.Peers[i].Dispute = NoDispute
@@ -224,17 +299,38 @@ func (t *transition) putInForce(roster *Statement) {
 	}
 }
 
-// replaces reports whether m is newer knowledge about a member than old (rule 5).
-func (m Member) replaces(old Member) bool {
-	return m.Joined > old.Joined || m.Joined == old.Joined && m.Gone && !old.Gone
+// isPendingAfter reports whether a held statement says something that a new roster does not show.
+func (h *Held) isPendingAfter(roster *Statement) bool {
+	switch h.Slot {
+	case SlotSuccession:
+		return h.Pending && h.Begins > roster.Term
+	case SlotRoster:
+		return h.Term == roster.Term && !roster.Members.show(h.Members)
+	case SlotDeparture:
+		m, listed := roster.Members.Find(h.subject())
+		shownAsGone := listed && m.Gone
+		return h.Pending && !shownAsGone && h.Departure().Ends(m, roster.Term)
+	}
+	return h.Pending
 }
 
-// show reports whether a list has everything that other entries say.
+// replaces reports whether m is newer knowledge about a member than old (rule 5).
+func (m Member) replaces(old Member) bool {
+	if m.Joined != old.Joined {
+		return m.Joined > old.Joined
+	}
+	return m.Gone && !old.Gone
+}
+
+// show reports whether a list has each of the other entries, or a newer one for that member.
 func (list Members) show(other Members) bool {
-	return !slices.ContainsFunc(other, func(m Member) bool {
+	for _, m := range other {
 		old, known := list.Find(m.ACEID)
-		return !known || m.replaces(old)
-	})
+		if !known || m.replaces(old) {
+			return false
+		}
+	}
+	return true
 }
 
 // merge applies rule 5. Its result is independent of the order, so a roster that has lost a removal
@@ -242,73 +338,107 @@ func (list Members) show(other Members) bool {
 // transfer or roster that repairs the list.
 func (t *transition) merge(entries Members) {
 	free := maxPresent - len(t.Members.Present())
-	t.adopt(entries, func(m, old Member) bool {
-		if old.ACEID != "" && !m.replaces(old) {
-			return false
-		}
-		if !m.present() || old.present() {
-			return true
-		}
-		free--
-		return free >= 0
-	})
-}
-
-// adopt stores the entries that win against the known ones. old is zero for an unknown member. A held
-// departure still ends an entry (rule 4). It is then pending again, because the owner lacks it.
-func (t *transition) adopt(entries Members, wins func(m, old Member) bool) {
 	for _, m := range entries {
 		old, known := t.Members.Find(m.ACEID)
-		if !wins(m, old) {
-			if known && old.Relay != m.Relay {
-				old.Relay = m.Relay
-				t.setMember(old)
-			}
+		isNewer := !known || m.replaces(old)
+		addsMember := m.present() && !old.present()
+		exceedsLimit := addsMember && free <= 0
+		if !isNewer || exceedsLimit {
+			t.updateRelay(m)
 			continue
 		}
-		if !known && !t.makeSpace(entries) {
-			continue
+
+		if addsMember {
+			free--
 		}
-		m.Name = t.Members.NameFor(m.ACEID, m.Name)
-		if h := t.endedBy(m); h != nil && !m.Gone {
-			m.Gone, h.Pending = true, h.Pending || h.Proof != nil
-		}
+		t.adopt(m, entries)
+	}
+}
+
+// updateRelay copies only the relay from a received entry, if the member is known.
+func (t *transition) updateRelay(received Member) {
+	m, known := t.Members.Find(received.ACEID)
+	if known && m.Relay != received.Relay {
+		m.Relay = received.Relay
 		t.setMember(m)
 	}
 }
 
+// adopt stores m, which is one of a statement's entries, unless the room has no space for it.
+func (t *transition) adopt(m Member, entries Members) {
+	if !t.Members.hasEntry(m.ACEID) {
+		hasSpace := t.makeSpace(entries)
+		if !hasSpace {
+			return
+		}
+	}
+
+	// A held departure still ends the entry (rule 4). A signed one is then pending again,
+	// because the owner lacks it.
+	departure := t.endedBy(m)
+	if departure != nil && !m.Gone {
+		m.Gone = true
+		if departure.Proof != nil {
+			departure.Pending = true
+		}
+	}
+
+	m.Name = t.Members.NameFor(m.ACEID, m.Name)
+	t.setMember(m)
+}
+
 // makeSpace reports whether the room can have one more entry. A full room drops an entry that rule 4
-// has undone, unless it is one of listed.
-func (t *transition) makeSpace(listed Members) bool {
+// has undone, unless keep lists that member.
+func (t *transition) makeSpace(keep Members) bool {
 	if len(t.Members) < MaxEntries {
 		return true
 	}
-	i := slices.IndexFunc(t.Members, func(m Member) bool { return m.Gone && m.Joined == undone && listed.index(m.ACEID) < 0 })
-	if i >= 0 {
-		t.Changes = append(t.Changes, Change{Before: t.Members[i]})
-		t.Members = slices.Delete(t.Members, i, i+1)
+
+	i := slices.IndexFunc(t.Members, func(m Member) bool { return m.isUndone() && !keep.hasEntry(m.ACEID) })
+	if i < 0 {
+		return false
 	}
-	return i >= 0
+
+	t.Changes = append(t.Changes, Change{Before: t.Members[i]})
+	t.Members = slices.Delete(t.Members, i, i+1)
+	return true
 }
 
 // passOverLeavers gives the room to the transfer's next substitute if the new owner had left before
-// its term began (rule 6). An owner that has published is never passed over.
-//
-// rest is the rest of the message. An owner that restores a backup can leave in an earlier term, so
-// its statements in a member's message go first if the leave is dated after the transfer.
+// its term began (rule 6). An owner that has published is never passed over. rest has the
+// statements of the message that are not applied yet.
 func (t *transition) passOverLeavers(from string, rest []Signed) {
 	for t.Status == Joined && !t.hasRoster() && !t.Members.Has(t.Owner) {
 		owner, _ := t.Members.Find(t.Owner)
-		held, transfer := t.endedBy(owner), t.lastTransfer("")
+		leave := t.endedBy(owner)
+		leftBeforeTerm := leave != nil && leave.Kind == KindLeave && leave.Term < t.Term
+		if !leftBeforeTerm {
+			return
+		}
+
+		transfer := t.lastTransfer(anySigner)
 		next := t.Term - transfer.Term + 1
-		if held == nil || held.Kind != KindLeave || held.Term >= t.Term || next < 1 || next >= int64(len(transfer.Members)) {
+		hasSubstitute := next >= 1 && next < int64(len(transfer.Members))
+		if !hasSubstitute {
 			return
 		}
-		ownerFollows := t.Members.Has(from) && slices.ContainsFunc(rest, func(r Signed) bool { return r.Kind != KindLeave && t.counts(&r.Statement) })
-		if d := held.Departure(); ownerFollows && d.Of == owner.Joined && d.At > transfer.Number.Time() {
+
+		// An owner that restores a backup can leave in an earlier term. If the leave is dated after
+		// the transfer, that owner's statements in a member's message are applied first.
+		departure := leave.Departure()
+		leftAfterTransfer := departure.Of == owner.Joined && departure.At > transfer.Number.Time()
+		if leftAfterTransfer && t.Members.Has(from) && t.hasOwnerStatement(rest) {
 			return
 		}
-		t.beginTerm(held.Signed, transfer.Members[next].ACEID)
-		rest = nil // the wait does not concern the substitute
+
+		t.beginTerm(leave.Signed, transfer.Members[next].ACEID)
+		rest = nil // the rule does not wait for the statements of a substitute
 	}
+}
+
+// hasOwnerStatement reports whether a list has a roster, removal or transfer that counts.
+func (s *State) hasOwnerStatement(list []Signed) bool {
+	return slices.ContainsFunc(list, func(signed Signed) bool {
+		return signed.Kind != KindLeave && s.counts(&signed.Statement)
+	})
 }

@@ -4,6 +4,9 @@
 // The caller loads a [State], calls [Apply] with an [Event], saves the [Outcome], and queues what
 // [Owed] returns for each peer. [State.Compose] gives a queued notice its content.
 //
+// A term is the period of one owner. A statement is held if this identity keeps it to pass it on,
+// and pending until a roster of the owner shows it. The files follow the specification:
+//
 //	statement.go  Statements
 //	departure.go  whether a departure ends a membership
 //	rules.go      Applying a statement: rules 1 to 6
@@ -71,11 +74,11 @@ type Outcome struct {
 	Invitation *Statement // a roster that this identity has not asked for
 
 	// Owed derives the notices from these fields.
-	now      Time
-	wasOwner bool      // this identity owned the room before the event
-	left     bool      // the user has just left the room
-	newLeave bool      // this identity is a former member, and may have leaves to pass on
-	requests []request // notices for single peers
+	now            Time
+	wasOwner       bool      // this identity owned the room before the event
+	left           bool      // the user has just left the room
+	passesLeavesOn bool      // this identity is a former member, and may have leaves to pass on
+	requests       []request // notices for single peers
 }
 
 // transition builds the outcome of an event. Its methods change the state, whereas the methods
@@ -92,7 +95,8 @@ type Change struct {
 
 // Begins reports whether the change begins a membership.
 func (c Change) Begins() bool {
-	return c.After.present() && (!c.Before.present() || c.Before.Joined != c.After.Joined)
+	continues := c.Before.present() && c.Before.Joined == c.After.Joined
+	return c.After.present() && !continues
 }
 
 // Ends reports whether the change ends a membership.
@@ -127,46 +131,70 @@ func Apply(s State, e Event, now Time) (Outcome, error) {
 	return t.Outcome, nil
 }
 
+// owns reports whether this identity is a member and the owner.
 func (s *State) owns() bool { return s.Status == Joined && s.Owner == s.Self }
+
+// sharesRoomWith reports whether both this identity and a peer are present members.
+func (s *State) sharesRoomWith(peer string) bool { return s.Status == Joined && s.Members.Has(peer) }
 
 // hasRoster reports whether the owner has published in the current term.
 func (s *State) hasRoster() bool { return s.RosterTerm == s.Term }
 
-// digest identifies the owner, the version and the present members.
+// digest identifies the owner, the version and the present members. It hashes the line
+// "OWNER TERM NUMBER", and a line "ACEID JOINED" for each member.
 func (s *State) digest() string {
 	present := s.Members.Present()
 	slices.SortFunc(present, func(a, b Member) int { return strings.Compare(a.ACEID, b.ACEID) })
-	field := func(text []byte, n int64) []byte { return strconv.AppendInt(append(text, ' '), n, 10) }
-	text := append(field(field(append(make([]byte, 0, 256), s.Owner...), s.Term), int64(s.Number)), '\n')
+
+	text := make([]byte, 0, 256)
+	text = appendDigestLine(text, s.Owner, s.Term, int64(s.Number))
 	for _, m := range present {
-		text = append(field(append(text, m.ACEID...), int64(m.Joined)), '\n')
+		text = appendDigestLine(text, m.ACEID, int64(m.Joined))
 	}
+
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:16])
 }
 
-// setMember stores an entry, and records the change.
+func appendDigestLine(text []byte, aceID string, numbers ...int64) []byte {
+	text = append(text, aceID...)
+	for _, n := range numbers {
+		text = append(text, ' ')
+		text = strconv.AppendInt(text, n, 10)
+	}
+	return append(text, '\n')
+}
+
+// setMember stores an entry and records the change. A new membership ends any dispute with
+// that member. If the entry says that this identity is gone, the status becomes Removed.
 func (t *transition) setMember(m Member) {
-	c := Change{After: m}
+	change := Change{After: m}
 	if i := t.Members.index(m.ACEID); i >= 0 {
-		c.Before, t.Members[i] = t.Members[i], m
+		change.Before = t.Members[i]
+		t.Members[i] = m
 	} else {
 		t.Members = append(t.Members, m)
 	}
-	t.Changes = append(t.Changes, c)
-	if c.Begins() && t.Peer(m.ACEID).Dispute != NoDispute {
-		t.peer(m.ACEID).Dispute = NoDispute
+	t.Changes = append(t.Changes, change)
+
+	if change.Begins() && t.Peer(m.ACEID).Dispute != NoDispute {
+		t.editPeer(m.ACEID).Dispute = NoDispute
 	}
-	if m.ACEID == t.Self && m.Gone && t.Status == Joined {
+
+	selfIsGone := m.ACEID == t.Self && m.Gone
+	if selfIsGone && t.Status == Joined {
 		t.Status = Removed
 	}
 }
 
+// setOwner stores the owner and the term. It records a change if the room had another owner.
 func (t *transition) setOwner(owner string, term int64) {
 	if t.Owner != "" && t.Owner != owner {
 		t.Changes = append(t.Changes, Change{Owner: owner})
 	}
-	t.Owner, t.Term = owner, term
+
+	t.Owner = owner
+	t.Term = term
 }
 
 // Slot says why a statement is held. A slot has one statement for each key. The values are stored.
@@ -189,6 +217,8 @@ type Signed struct {
 	Proof Proof
 }
 
+// proven verifies the signature. That is expensive and can fail in the caller's storage, so the
+// rules check their other conditions first.
 func (r Signed) proven() bool { return r.Proof != nil && r.Proof.Valid() }
 
 // Held is a statement that is kept to be passed on.
@@ -201,10 +231,25 @@ type Held struct {
 
 // sameKey reports whether one of two statements replaces the other.
 func (h *Held) sameKey(other *Held) bool {
-	return h.Slot == other.Slot && h.Begins == other.Begins &&
-		(h.Slot != SlotRoster || h.Number == other.Number) && (h.Slot != SlotDeparture || h.subject() == other.subject())
+	if h.Slot != other.Slot || h.Begins != other.Begins {
+		return false
+	}
+
+	switch h.Slot {
+	case SlotRoster:
+		return h.Number == other.Number
+	case SlotDeparture:
+		return h.subject() == other.subject()
+	}
+	return true
 }
 
+// isDepartureOf reports whether a statement is held as the last leave or removal of a member.
+func (h *Held) isDepartureOf(aceID string) bool {
+	return h.Slot == SlotDeparture && h.subject() == aceID
+}
+
+// hold keeps a statement, in place of any with the same slot and key.
 func (t *transition) hold(h Held) {
 	for i := range t.Statements {
 		if t.Statements[i].sameKey(&h) {
@@ -218,24 +263,31 @@ func (t *transition) hold(h Held) {
 // DepartureOf returns the last leave or removal of a member, or nil.
 func (s *State) DepartureOf(aceID string) *Held {
 	for i := range s.Statements {
-		if h := &s.Statements[i]; h.Slot == SlotDeparture && h.subject() == aceID {
-			return h
+		if s.Statements[i].isDepartureOf(aceID) {
+			return &s.Statements[i]
 		}
 	}
 	return nil
 }
 
-// lastTransfer returns the newest transfer, or one with the term 0. If signer is not "", it returns
-// the newest one of that signer.
-func (s *State) lastTransfer(signer string) (last Statement) {
+// anySigner makes lastTransfer consider every transfer.
+const anySigner = ""
+
+// lastTransfer returns the newest transfer of a signer, or of anySigner. If there is none, the
+// result has the term 0.
+func (s *State) lastTransfer(signer string) Statement {
+	var last Statement
 	for i := range s.Statements {
-		if h := &s.Statements[i]; h.Kind == KindTransfer && (signer == "" || h.Signer == signer) && h.Term > last.Term {
+		h := &s.Statements[i]
+		signerMatches := signer == anySigner || h.Signer == signer
+		if h.Kind == KindTransfer && signerMatches && h.Term > last.Term {
 			last = h.Statement
 		}
 	}
 	return last
 }
 
+// hasPending reports whether this identity holds a statement that the owner may lack.
 func (s *State) hasPending() bool {
 	return slices.ContainsFunc(s.Statements, func(h Held) bool { return h.Pending })
 }

@@ -51,14 +51,17 @@ func (s Statement) Text() ([]byte, error) {
 // Decode accepts only the canonical JSON of a valid statement, so a signed text has one reading.
 //
 // Code: invalid_body.
-func Decode(text []byte) (s Statement, err error) {
+func Decode(text []byte) (Statement, error) {
+	var s Statement
 	if err := json.Unmarshal(text, &s); err != nil {
 		return s, fault.Wrap(fault.InvalidBody, err)
 	}
 	if err := s.check(); err != nil {
 		return s, err
 	}
-	if canonical, err := s.Text(); err != nil || !bytes.Equal(canonical, text) {
+
+	canonical, err := s.Text()
+	if err != nil || !bytes.Equal(canonical, text) {
 		return s, fault.New(fault.InvalidBody, "the statement is not canonical JSON, or has unknown or missing members")
 	}
 	return s, nil
@@ -66,36 +69,69 @@ func Decode(text []byte) (s Statement, err error) {
 
 // check applies the rules that need no state. Code: invalid_body.
 func (s Statement) check() error {
-	ids, names, present := map[string]bool{}, map[string]bool{}, 0
+	ids := map[string]bool{}
+	names := map[string]bool{}
 	for i, m := range s.Members {
-		validRelay := m.Relay == "" || wire.CheckRelayURL(m.Relay, wire.Development) == nil
-		if !wire.IsACEID(m.ACEID) || ids[m.ACEID] || !IsName(m.Name) || names[m.Name] || !validRelay || m.Joined < 0 || Number(m.Joined) > s.Number || m.JoinedAt < 0 {
+		repeated := ids[m.ACEID] || names[m.Name]
+		if repeated || !m.isWellFormed(s.Number) {
 			return fault.New(fault.InvalidBody, "members[%d] is malformed or repeated", i)
 		}
-		ids[m.ACEID], names[m.Name] = true, true
-		if !m.Gone {
-			present++
-		}
+		ids[m.ACEID] = true
+		names[m.Name] = true
 	}
-	var valid bool
-	switch n := len(s.Members); s.Kind {
-	case KindRoster:
-		valid = IsName(s.Title) && s.Members.Has(s.Signer) && present <= maxPresent && n <= MaxEntries
-	case KindTransfer:
-		valid = s.Title == "" && n >= 1 && n <= maxSuccessors && present == n && s.subject() != s.Signer && s.Term > 0
-	case KindRemoval, KindLeave:
-		valid = s.Title == "" && n == 1 && present == 0 && (s.subject() == s.Signer) == (s.Kind == KindLeave)
-	}
-	if !valid || !threadid.IsRoomID(s.Room) || !wire.IsACEID(s.Signer) || s.Term < 0 || s.Term > math.MaxInt32 {
+
+	validIDs := threadid.IsRoomID(s.Room) && wire.IsACEID(s.Signer)
+	validTerm := s.Term >= 0 && s.Term <= math.MaxInt32
+	if !validIDs || !validTerm || !s.fitsKind() {
 		return fault.New(fault.InvalidBody, "the statement has a malformed kind, room, signer, term, title or list of members")
 	}
 	return nil
 }
 
-// checkClock limits the version of an owner's statement by the clock. A fixed limit would let an
-// owner leave its successor no higher number or term. Code: invalid_body.
+// isWellFormed reports whether an entry is valid in a statement with the given number.
+func (m Member) isWellFormed(number Number) bool {
+	validRelay := m.Relay == "" || wire.CheckRelayURL(m.Relay, wire.Development) == nil
+	validJoin := m.Joined >= 0 && Number(m.Joined) <= number && m.JoinedAt >= 0
+	return wire.IsACEID(m.ACEID) && IsName(m.Name) && validRelay && validJoin
+}
+
+// fitsKind reports whether a statement has the title and the entries that its kind requires.
+func (s *Statement) fitsKind() bool {
+	entries := len(s.Members)
+	present := len(s.Members.Present())
+	if s.Kind == KindRoster {
+		withinLimits := present <= maxPresent && entries <= MaxEntries
+		return IsName(s.Title) && s.Members.Has(s.Signer) && withinLimits
+	}
+
+	// The other kinds have a subject and no title.
+	if entries == 0 || s.Title != "" {
+		return false
+	}
+
+	aboutSigner := s.subject() == s.Signer
+	namesSuccessors := entries <= maxSuccessors && present == entries
+	namesFormerMember := entries == 1 && present == 0
+	switch s.Kind {
+	case KindTransfer:
+		return namesSuccessors && !aboutSigner && s.Term > 0
+	case KindRemoval:
+		return namesFormerMember && !aboutSigner
+	case KindLeave:
+		return namesFormerMember && aboutSigner
+	}
+	return false
+}
+
+// checkClock checks the room of a statement, and limits an owner's version by the clock. A fixed
+// limit would let an owner leave its successor no higher number or term. Code: invalid_body.
 func (s *Statement) checkClock(room string, now Time) error {
-	if s.Room != room || s.Kind != KindLeave && (s.Number > (now+366*Day).number() || s.Term > int64(now/60)) {
+	maxNumber := (now + 366*Day).number()
+	maxTerm := int64(now / 60)
+	byOwner := s.Kind != KindLeave
+	tooFarAhead := byOwner && (s.Number > maxNumber || s.Term > maxTerm)
+
+	if s.Room != room || tooFarAhead {
 		return fault.New(fault.InvalidBody, "a statement is for another room, or its term or number is too far ahead of the clock")
 	}
 	return nil
@@ -103,5 +139,10 @@ func (s *Statement) checkClock(room string, now Time) error {
 
 // isHandedOverBy reports whether a statement is the roster that was in force when a transfer was signed.
 func (s *Statement) isHandedOverBy(transfer Statement) bool {
-	return s.Kind == KindRoster && s.Signer == transfer.Signer && s.Version == Version{transfer.Term - 1, transfer.Number}
+	return s.Kind == KindRoster && s.Signer == transfer.Signer && s.Version == transfer.handedOverVersion()
+}
+
+// handedOverVersion returns the version that the room had when a transfer was signed.
+func (s *Statement) handedOverVersion() Version {
+	return Version{Term: s.Term - 1, Number: s.Number}
 }
