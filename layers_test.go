@@ -66,7 +66,7 @@ var layers = [][]string{
 	{"core/packet", "core/descriptor", "core/profile/delegation", "core/profile/commerce", "core/profile/task", "core/profile/revoke", "core/profile/file", "keystore", "relaysvc/relaydb"},
 	{"core/admission", "core/relayapi", "relaysvc/internal/store"},
 	{"core/internal/route", "core/internal/sender", "core/internal/upload", "relaysvc/internal/uploads"},
-	{"relaysvc/internal/pgdb"},
+	{"core/internal/peers", "relaysvc/internal/pgdb"},
 	{"core/pairing", "core/relayclient", "core/delivery", "relaysvc"},
 	{"core/internal/presence"},
 	{"core/internal/diagnosis", "core/internal/inboxloop"},
