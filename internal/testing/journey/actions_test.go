@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"sync"
+
+	"github.com/ace-toolkit/ace/core/fault"
 )
 
 // features groups the actions that a journey turns on or off together. The first group is always on.
@@ -67,12 +69,43 @@ func remove(c call) {
 	file(c)
 }
 
-// removeAll runs a command that may delete any message that the person has.
-func removeAll(c call) {
-	for _, m := range c.w.messages {
-		m.filed[c.who], m.deleted[c.who] = true, true
+// markDeleted records that the person has deleted the messages that match.
+func (p *person) markDeleted(matches func(*message) bool) {
+	for _, m := range p.w.messages {
+		if matches(m) {
+			m.filed[p] = true
+			m.deleted[p] = true
+		}
 	}
+}
+
+func prune(c call) {
 	c.typeLine()
+	c.who.markDeleted(func(m *message) bool { return m.at < c.w.now()-14*day+hour }) // a clock may be wrong
+}
+
+func deleteRoom(c call) {
+	if c.typeLine() {
+		c.who.markDeleted(func(m *message) bool { return m.room == c.room })
+	}
+}
+
+func eraseContact(c call) {
+	if c.typeLine() {
+		c.who.markDeleted(func(m *message) bool { return m.author == c.other || m.to == c.other })
+		c.noteEndedContact()
+	}
+}
+
+func refuseContact(c call) {
+	c.typeLine() // a block applies even if the command cannot tell the relay
+	c.noteEndedContact()
+}
+
+func (c call) noteEndedContact() {
+	if !c.who.hasContact(c.other) {
+		c.w.note(event{cause: endContact, who: c.who, other: c.other, lastStep: ongoing})
+	}
 }
 
 func messageActions() [][]*action {
@@ -118,7 +151,7 @@ func messageActions() [][]*action {
 		{line: "{who}$ ace outbox abandon <{word}> --yes", weight: 1, when: isOwn, run: abandon},
 		{line: "{who}$ ace file cancel <{word}> --yes", weight: 2, when: func(c call) bool { return isOwn(c) && c.earlier.isFile }, run: abandon},
 		{line: "{who}$ ace inbox prune --older-than 14d --yes && ace outbox prune --older-than 14d --yes", weight: 1,
-			when: func(c call) bool { return c.w.happened(0, nil, absence) }, run: removeAll},
+			when: func(c call) bool { return c.w.events.of(absence).any() }, run: prune},
 	}}
 }
 
@@ -147,11 +180,16 @@ func canInvite(c call) bool { return !c.other.seat(c.room).isMember() && isOwner
 
 func canInviteContact(c call) bool { return haveMet(c) && canInvite(c) }
 
+// noteJoin records that the other person asks to join the room.
+func (c call) noteJoin() {
+	c.other.seat(c.room).ask()
+	c.w.note(event{cause: join, who: c.other, other: c.who, room: c.room})
+}
+
 func joinByLink(c call) {
 	link := joinLink.FindString(c.who.run("room", "invite", c.room, "--people", "1", "--no-wait").out)
 	if link != "" {
-		c.w.note(membership, c.other, nil)
-		c.other.seat(c.room).ask()
+		c.noteJoin()
 		c.other.run("join", link, "--display-name", c.other.name, "--yes", "--no-wait")
 	}
 }
@@ -167,12 +205,12 @@ func admit(c call) {
 func depart(p *person, c call) {
 	if c.typeLine() {
 		p.seat(c.room).leave()
-		c.w.note(departure, p, nil)
+		c.w.note(event{cause: departure, who: p, room: c.room, lastStep: ongoing})
 	}
 }
 
 func share(c call) {
-	for _, e := range query[[]entry](c.who, "room", "read", c.room, "--limit", "0") {
+	for _, e := range queryOptional[[]entry](c.who, fault.UnknownPeer, "room", "read", c.room, "--limit", "0") {
 		if m := c.w.message(e.word()); m != nil && !m.held {
 			m.entitled[c.other], m.sharedWith[c.other] = true, true
 		}
@@ -202,21 +240,22 @@ func roomActions() [][]*action {
 	}, {
 		{line: "{who}$ ace room remove {room} {other} --yes", weight: 3, when: ownsWithOther, run: func(c call) { depart(c.other, c) }},
 		{line: "{who}$ ace room leave {room} --yes", weight: 1, when: isMember, run: func(c call) { depart(c.who, c) }},
-		{line: "{who}$ ace room delete {room} --yes", weight: 1, when: func(c call) bool { return c.who.seat(c.room).out }, run: removeAll},
+		{line: "{who}$ ace room delete {room} --yes", weight: 1, when: func(c call) bool { return c.who.seat(c.room).out }, run: deleteRoom},
 	}, {
-		{line: "{who}$ ace room transfer {room} {other} --yes", weight: 3, cause: membership, when: ownsWithOther},
+		{line: "{who}$ ace room transfer {room} {other} --yes", weight: 3, cause: transfer, when: ownsWithOther},
 	}, {
 		{line: "{who}$ ace room create ops --display-name {who}", weight: 4, run: func(c call) {
 			if c.typeLine() {
 				*c.who.seat("ops") = seat{asked: true, admitted: true}
+				c.w.note(event{cause: join, who: c.who, room: "ops"})
 			}
 		}, when: func(c call) bool {
 			return !slices.ContainsFunc(c.w.people, func(p *person) bool { return p.seat("ops").asked })
 		}},
-		{line: "{other} accepts an invitation of {who} to {room}", weight: 5, cause: membership, uses: "room invite, room accept", when: canInviteContact, run: func(c call) {
+		{line: "{other} accepts an invitation of {who} to {room}", weight: 5, uses: "room invite, room accept", when: canInviteContact, run: func(c call) {
 			if c.who.run("room", "invite", c.room, c.other.id, "--no-wait").ok() {
 				c.other.run("pull")
-				c.other.seat(c.room).ask()
+				c.noteJoin()
 				c.other.run("room", "accept", c.room, "--display-name", c.other.name)
 				admit(c)
 			}
@@ -233,13 +272,13 @@ func roomActions() [][]*action {
 // otherActions has the commands that manage contacts and settings, and those that only read.
 func otherActions() [][]*action {
 	hasEnded := func(c call) bool {
-		return slices.ContainsFunc(c.w.events, func(e event) bool { return e.cause == endContact && e.who == c.who && e.other == c.other })
+		return c.w.events.of(endContact).by(c.who).towards(c.other).any()
 	}
 	return [][]*action{{
-		{line: "{who}$ ace contact block <{other}> --yes", weight: 1, cause: endContact, when: haveMet},
-		{line: "{who}$ ace contact revoke <{other}> --yes", weight: 1, cause: endContact, when: haveMet},
-		{line: "{who}$ ace contact forget <{other}> --yes", weight: 1, when: hasEnded},
-		{line: "{who}$ ace contact erase <{other}> --yes", weight: 1, when: hasEnded, run: removeAll},
+		{line: "{who}$ ace contact block <{other}> --yes", weight: 1, when: haveMet, run: refuseContact},
+		{line: "{who}$ ace contact revoke <{other}> --yes", weight: 1, when: haveMet, run: refuseContact},
+		{line: "{who}$ ace contact forget <{other}> --yes", weight: 1, when: hasEnded, run: refuseContact},
+		{line: "{who}$ ace contact erase <{other}> --yes", weight: 1, when: hasEnded, run: eraseContact},
 		{line: "{who}$ ace contact unblock <{other}> --yes", weight: 2, when: hasEnded},
 		{line: "{who}$ ace connect <{other}>", weight: 1, when: hasEnded},
 		{line: "{who}$ ace contact requests && ace contact accept <{other}>", weight: 1, when: haveMet},

@@ -73,6 +73,14 @@ func (w *world) checkHints(source, text string) {
 
 type finding struct{ Code, Severity, Message, Fix, Advice string }
 
+// isRefusedByPeerOf reports whether the fix of a finding names a peer that blocks or has revoked the person.
+func (p *person) isRefusedByPeerOf(f finding) bool {
+	return slices.ContainsFunc(p.w.events.of(endContact).towards(p).since(p.w.step), func(e *event) bool {
+		digits := strings.TrimPrefix(e.who.id, "ace:sha256:")[:8]
+		return strings.Contains(f.Fix, e.who.name) || strings.Contains(f.Fix, digits)
+	})
+}
+
 // followDoctor runs the commands that ace doctor gives, until it has no warning with a command.
 func (p *person) followDoctor() {
 	refused := map[string]bool{} // by fix
@@ -86,7 +94,8 @@ func (p *person) followDoctor() {
 			case f.Fix == "" && f.Advice == "":
 				p.w.report("advice", "doctor gives no next step for "+f.Code, "%s: %s", p, f.Message)
 			case f.Fix == "":
-			case refused[f.Fix] && p.w.endedContactWith(p): // a block is secret, so only the fix can report it
+			case refused[f.Fix] && p.isRefusedByPeerOf(f): // a block is secret, so only the fix can report it
+				p.w.excuse(fixRefused, p, f.Code)
 			case round == 3:
 				p.w.report("advice", "the fix does not end the warning "+f.Code, "%s: %s (%s)", p, f.Message, f.Fix)
 			default:

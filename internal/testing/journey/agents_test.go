@@ -69,7 +69,7 @@ func agentActions() [][]*action {
 		{line: "{who} quarantines the messages of {other}", weight: 1, when: func(c call) bool { return haveMet(c) && c.who.machine.quarantines[c.other] == 0 }, run: func(c call) {
 			c.who.machine.quarantines[c.other] = c.w.step
 			c.who.writePolicy()
-			c.w.note(quarantine, c.who, c.other)
+			c.w.note(event{cause: quarantine, who: c.who, other: c.other})
 		}},
 		{line: "{who} reads and drops the quarantine", weight: 1, uses: "quarantine show, quarantine drop", when: func(c call) bool { return len(c.who.machine.quarantines) > 0 }, run: func(c call) {
 			for _, number := range c.who.quarantined() {
@@ -91,8 +91,8 @@ func textTo(to, text string) string {
 // approve approves a message for the recipients that ace outbox show lists.
 func approve(c call) {
 	shown := map[*person]bool{}
-	for to, state := range c.w.copies(query[entry](c.who, "outbox", "show", c.earlier.id)) {
-		shown[to] = state != "skipped"
+	for to, sent := range c.who.showCopies(c.earlier) {
+		shown[to] = sent.state != "skipped"
 	}
 	c.typeLine() // it fails if no relay is reachable, although the message is then queued
 	c.who.noteApproval(c.earlier, shown)
@@ -100,7 +100,7 @@ func approve(c call) {
 
 // releaseQuarantine removes the rules for incoming messages, and releases all that they have kept.
 func (p *person) releaseQuarantine() {
-	if !p.w.happened(0, p, quarantine) {
+	if !p.w.events.of(quarantine).by(p).any() {
 		return
 	}
 	clear(p.machine.quarantines)
@@ -159,9 +159,18 @@ var newMessages = regexp.MustCompile(`\d+ new message`)
 func waitForNews(c call) {
 	r := c.who.start(&process{args: []string{"wait", "news", "--agent", localAgent, "--timeout", "200ms"}, piped: true})
 	hasMail := slices.ContainsFunc(c.w.messages, func(m *message) bool { return m.mayWake(c.who, localAgent) })
-	if newMessages.MatchString(r.out) && !hasMail && !c.w.happened(0, nil, endContact, departure) { // the end of a contact is a message
-		c.w.report("agents", "an agent is woken without mail", "%s: %s", c.who, r.out)
+	if hasMail || !newMessages.MatchString(r.out) {
+		return
 	}
+
+	unhandled := query[[]struct{ Type string }](c.who, "inbox", "list", "--unread", "--limit", "0")
+	for _, m := range unhandled {
+		if strings.Contains(m.Type, ":revoke") {
+			c.w.excuse(wokenByRevocation, c.who, localAgent)
+			return
+		}
+	}
+	c.w.report("agents", "an agent is woken without mail", "%s: %s", c.who, r.out)
 }
 
 // checkAgentsGotTheirMail lets each agent with unread mail run once more.
@@ -183,7 +192,12 @@ func (w *world) checkAgentsGotTheirMail() {
 		}
 		p.agentReads(m.agent)
 		cannotRead := regexp.MustCompile(`(?i)\b` + m.agent + `\b.*(cannot|confined)|(cannot|confined).*\b` + m.agent + `\b`)
-		if !m.readBy[p.name+"+"+m.agent] && !p.wasTold(m.step, cannotRead, "status", "agent list", "doctor") {
+		isOutsideToken := m.agent == remoteAgent && m.room != "team"
+		switch {
+		case m.readBy[p.name+"+"+m.agent]:
+		case isOutsideToken && p.wasTold(m.step, cannotRead, "status", "agent list", "doctor"):
+			w.excuse(agentConfined, p, m.word)
+		default:
 			w.report("agents", "mail does not reach its agent, and the owner is not told", "%s for the agent %s of %s", m.word, m.agent, p)
 		}
 	}

@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/ace-toolkit/ace/core/fault"
 )
 
 // timeline returns the entries of ace room read, by word.
 func (p *person) timeline(room string) map[string]entry {
 	entries := map[string]entry{}
-	for _, e := range query[[]entry](p, "room", "read", room, "--limit", "0") {
+	for _, e := range queryOptional[[]entry](p, fault.UnknownPeer, "room", "read", room, "--limit", "0") {
 		if _, repeated := entries[e.word()]; repeated && e.word() != "" {
 			p.w.report("arrival", "a post is shown twice", "%s has %s twice in %s", p, e.word(), room)
 		}
@@ -46,9 +48,8 @@ func (p *person) compareViews(room string) {
 	}
 	views := []view{{"ace search", found.String(), true}}
 	arguments := fmt.Sprintf(`{"action": "conversation", "from": %q, "limit": 50, "maxBytes": 500000}`, room)
-	if text, ok := p.callMCP("", "ace_inbox", arguments); ok {
-		views = append(views, view{"MCP", text, true})
-	}
+	conversation, _ := p.callMCP("", "ace_inbox", arguments) // a failure lacks the posts
+	views = append(views, view{"MCP", conversation, true})
 	if token := p.createToken("viewer"); token != "" && p.startAPI() {
 		text, _ := p.callAPI(token, "ace_inbox", arguments)
 		views = append(views, view{"the API", text, true})
@@ -140,90 +141,4 @@ func (p *person) compareCounts(room string) (inbox, archive int) {
 	// A room's count includes the archive, but a list of conversations shows one folder.
 	archived := slices.DeleteFunc(query[[]entry](p, "search", "is:unread", "in:archive"), func(e entry) bool { return e.Room != room })
 	return listed[i].Unread - len(archived), len(archived)
-}
-
-var membersDiffer = regexp.MustCompile(`(?i)may be out of date|list.* differ|warning:`)
-
-// checkMembersAgree checks that two members who list each other have the same owner and members.
-func (w *world) checkMembersAgree() {
-	if !w.happened(0, nil, departure, restore, membership) {
-		return
-	}
-	for _, room := range roomNames {
-		views := map[*person]roomView{}
-		for _, p := range w.people {
-			if p.seat(room).asked {
-				views[p] = p.showRoom(room)
-			}
-		}
-		for a, mine := range views {
-			for b, theirs := range views {
-				if mine.State != "member" || !mine.has(b) || w.describe(mine) == w.describe(theirs) {
-					continue
-				}
-				// Somebody who has ended a contact does not hear of changes through it.
-				if w.happened(0, a, endContact) || w.happened(0, b, endContact) || w.endedContactWith(a) || w.endedContactWith(b) {
-					continue
-				}
-				if b.hasLostRoom(room) || a.hasUsedOldLaptop() || b.hasUsedOldLaptop() {
-					continue
-				}
-				if w.person(mine.Owner) == b && w.ownerHasForgotten(a, room) {
-					continue
-				}
-				warns := func(p *person) bool { return p.wasTold(w.step, membersDiffer, "room show "+room) }
-				if !w.happened(0, nil, restore) || !warns(a) && !warns(b) {
-					w.report("agreement", "members disagree about a room", "%s: %s has %s, but %s has %s", room, a, w.describe(mine), b, w.describe(theirs))
-				}
-			}
-		}
-	}
-}
-
-// ownerHasForgotten reports whether the owner of a member's room lacks that member, because it has
-// restored a backup without any other member, and was warned. The member's next post repairs that.
-func (w *world) ownerHasForgotten(member *person, room string) bool {
-	owner := w.person(member.showRoom(room).Owner)
-	return owner != nil && w.happened(0, owner, restore) && !owner.showRoom(room).has(member) && owner.wasTold(0, lacksLaterMember, "room read "+room)
-}
-
-// hasUsedOldLaptop reports whether the person's old laptop has taken packets, which may have held a
-// change of members, and the person was warned. The next post brings that change to the new laptop.
-func (p *person) hasUsedOldLaptop() bool {
-	return p.w.happened(0, p, oldLaptop) && p.wasTold(0, usedElsewhere, "status")
-}
-
-// hasLostRoom reports whether the person lacks a room for a cause that only a new link repairs, was
-// warned, and is not left waiting for its owner. The causes are a backup from before the join, an
-// absence that has begun before the owner's answer was fetched and has outlasted the permit, and a
-// relay that has lost the answer before the owner restored an earlier backup.
-func (p *person) hasLostRoom(room string) bool {
-	if room == "" || !p.w.happened(0, p, restore, absence, lyingRelay) {
-		return false
-	}
-	// After a second join, the person still has the room from the first one, as a former member.
-	if view, seat := p.showRoom(room), p.seat(room); view.ID != "" && (view.State == "member" || !seat.everOut || seat.out) {
-		return false
-	}
-	warned := p.w.happened(0, p, restore) && p.wasTold(0, mayBeMissing, "status") ||
-		p.w.happened(0, p, absence) && p.w.now()-p.w.site.readyAt > 30*day && p.wasTold(0, needsNewLink) ||
-		p.w.happened(0, p, lyingRelay) && p.w.happened(0, nil, restore) && p.wasTold(0, needsNewLink)
-	return warned && !strings.Contains(p.run("status").out, "waiting for its owner")
-}
-
-func (w *world) endedContactWith(p *person) bool {
-	return slices.ContainsFunc(w.events, func(e event) bool { return e.cause == endContact && e.other == p })
-}
-
-// describe lists the members of a room, with a star for the owner.
-func (w *world) describe(v roomView) string {
-	text := strconv.Quote(v.State)
-	for _, p := range w.people {
-		if p.id == v.Owner {
-			text += " *" + p.name
-		} else if v.has(p) {
-			text += " " + p.name
-		}
-	}
-	return text
 }

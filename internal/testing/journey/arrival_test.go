@@ -1,28 +1,24 @@
 package journey
 
 import (
-	"regexp"
 	"slices"
+
+	"github.com/ace-toolkit/ace/core/delivery"
 )
 
-// The warnings that an exception to a promise requires.
-var (
-	mayBeMissing     = regexp.MustCompile(`(?i)may (be missing|still (come|arrive)|have expired)`)
-	mayBeBack        = regexp.MustCompile(`withdrawn.* may be back`)
-	needsNewLink     = regexp.MustCompile(`You have not joined .* Ask its owner for a new link`)
-	lacksLaterMember = regexp.MustCompile(`after your backup was made, they are missing from its members`)
-	notConnected     = regexp.MustCompile(`not connected yet`)
-	usedElsewhere    = regexp.MustCompile(`(?i)(in use|used|published).* (another|other) (machine|installation)|(another|other) (machine|installation).* (uses|published)`)
+const (
+	retryDays  = 7  // the shortest time for which a private message or a file is retried
+	permitDays = 28 // the shortest time after which the contacts of an absent person lapse
 )
 
 // holding is what a person has at the end of a journey.
 type holding struct {
-	entries map[string]entry              // by word
-	copies  map[string]map[*person]string // the states of the person's own messages, by ID
+	entries map[string]entry                // by word
+	copies  map[string]map[*person]progress // the states of the person's own messages, by ID
 }
 
 func (p *person) holding() holding {
-	h := holding{map[string]entry{}, map[string]map[*person]string{}}
+	h := holding{map[string]entry{}, map[string]map[*person]progress{}}
 	if !p.takesPart() {
 		return h
 	}
@@ -56,101 +52,193 @@ func (p *person) holding() holding {
 func (p *person) readRoom(room string) {
 	w := p.w
 	r := p.run("room", "read", room, "--limit", "0")
-	if !r.ok() || !w.relaysAreUp() || p.machine.api != nil || p.machine.skew.Load() != 0 || len(p.machine.quarantines) > 0 {
+	if !r.ok() || p.isOffline() || p.machine.api != nil || p.machine.skew.Load() != 0 {
 		return
 	}
+
 	for _, m := range w.messages {
-		isDue := m.room == room && m.relayed[p] && m.withdrawer == nil && !m.deleted[p] && !m.abandoned && !w.areSeparated(m.author, p)
-		if isDue && !slices.Contains(words(r.out), m.word) && w.happened(m.step, p, absence, restore, oldLaptop) {
-			p.checkToldOfGap(m)
+		isDue := m.room == room && m.relayed[p] && m.isExpectedBy(p)
+		if !isDue || slices.Contains(words(r.out), m.word) {
+			continue
+		}
+
+		isRefused := w.lackedContact(m.author, p, m.step) || w.lackedMembership(m, p) || p.machine.quarantines[m.author] > 0
+		if !isRefused && p.checkToldOfGap(m) {
+			w.excuse(lateAfterGap, p, m.word)
 		}
 	}
 }
 
-// checkToldOfGap checks that a reader who lacks a message was warned of the cause.
-func (p *person) checkToldOfGap(m *message) {
-	w, commands := p.w, []string{"pull", "status"}
+// isExpectedBy reports whether nobody has chosen to take a message away from a reader.
+func (m *message) isExpectedBy(p *person) bool {
+	return m.withdrawer == nil && !m.abandoned && !m.deleted[p]
+}
+
+// restoresWithout returns the person's restores that may have lost a message.
+func (p *person) restoresWithout(m *message) history {
+	return p.w.events.of(restore).by(p).since(m.step).where(func(e *event) bool { return !e.backup.words[m.word] })
+}
+
+// checkToldOfGap checks that a reader who lacks a message after an absence, a restore or the use of
+// an old laptop was warned of that. It reports whether there was such a warning.
+func (p *person) checkToldOfGap(m *message) bool {
+	commands := []string{"pull", "status"}
 	if m.room != "" {
 		commands = append(commands, "room read "+m.room)
 	}
-	switch {
-	case w.happened(m.step, p, oldLaptop) && p.wasTold(0, usedElsewhere, commands...):
-	case w.happened(m.step, p, absence, restore) && p.wasTold(m.step, mayBeMissing, commands...):
-	case w.happened(m.step, p, absence):
-		w.report("arrival", "a reader is not told of a gap after an absence", "%s lacks %s", p, m.word)
-	case w.happened(m.step, p, restore):
-		w.report("arrival", "a reader is not told of a gap after a restore", "%s lacks %s", p, m.word)
-	default:
-		w.report("arrival", "a reader is not told that the old laptop is in use", "%s lacks %s", p, m.word)
+
+	own := p.w.events.by(p).since(m.step)
+	absences := own.of(absence).where(func(e *event) bool { return e.days > retryDays })
+	restores := p.restoresWithout(m)
+	gaps := slices.Concat(absences, restores, own.of(oldLaptop))
+
+	warned := p.wasWarned(absences, wasAway, commands...) ||
+		p.wasWarned(restores, wasRestored, commands...) ||
+		p.wasWarned(own.of(oldLaptop), usedElsewhere, commands...)
+	if gaps.any() && !warned {
+		p.w.report("arrival", "a reader is not told of a gap: "+string(gaps[0].cause), "%s lacks %s", p, m.word)
 	}
+	return warned
 }
 
 func (w *world) checkArrival(holdings map[*person]holding) {
 	for _, m := range w.messages {
 		for _, to := range w.people {
 			_, arrived := holdings[to].entries[m.word]
-			if m.addressees[to] && !arrived && m.withdrawer == nil && !m.deleted[to] && !m.abandoned {
+			if m.addressees[to] && !arrived && m.isExpectedBy(to) && !to.excuseLostRoom(m.room) {
 				w.checkMissingCopy(m, to, holdings[m.author].copies[m.id])
 			}
 		}
 	}
 }
 
-// checkMissingCopy checks a message that an addressee lacks. copies has the states that the author sees.
-func (w *world) checkMissingCopy(m *message, to *person, copies map[*person]string) {
-	state := copies[to]
-	if to.hasLostRoom(m.room) {
-		return
+// checkMissingCopy checks a message that an addressee lacks. copies has what the author sees.
+func (w *world) checkMissingCopy(m *message, to *person, copies map[*person]progress) {
+	sent := copies[to]
+	switch {
+	case sent.state == "delivered":
+		w.checkDeliveredCopy(m, to)
+	case w.lackedContact(m.author, to, m.step):
+		w.excuse(contactEnded, to, m.word)
+	case sent.state == "":
+		w.checkUnlistedCopy(m, to, copies)
+	case sent.hasFailed():
+		w.checkFailedCopy(m, to, sent)
+	case sent.reason == delivery.ReasonNoPermit && w.lacksIntroducer(m, to):
+		w.excuse(noIntroducer, to, m.word)
+	default:
+		w.report("arrival", "a message still waits", "%s of %s to %s is %v", m.word, m.author, to, sent)
 	}
-	separated, readerLostIt := w.areSeparated(m.author, to), w.happened(m.step, to, restore, oldLaptop)
-	if !separated && (readerLostIt || w.happened(m.step, to, absence)) {
+}
+
+// checkDeliveredCopy checks a missing message that its reader has confirmed. Only another machine can have it.
+func (w *world) checkDeliveredCopy(m *message, to *person) {
+	restores := to.restoresWithout(m).where(func(e *event) bool { return e.backup.step < e.step })
+
+	switch {
+	case to.wasWarned(restores, wasRestored, "pull", "status"):
+		w.excuse(readerRestored, to, m.word)
+	case to.wasWarned(w.events.of(oldLaptop).by(to).since(m.step), usedElsewhere, "status"):
+		w.excuse(takenByOldLaptop, to, m.word)
+	default:
+		w.report("arrival", "a delivered message is not shown", "%s of %s to %s", m.word, m.author, to)
+	}
+}
+
+// checkFailedCopy checks that a failure, which the author sees, has a cause.
+func (w *world) checkFailedCopy(m *message, to *person, sent progress) {
+	pair := w.events.by(m.author, to)
+	later := pair.since(m.step)
+
+	// The text of a post waits for 90 days, which is longer than any absence in a journey.
+	expiredEarly := sent.state == "expired" && (m.room == "" || m.isFile)
+	lostContent := m.isFile && later.of(restore).by(m.author).any() // a backup has no files
+	lostApproval := later.by(m.author).undoing(m.approvedAt).any()
+	recentRecoveries := pair.of(recovery).where(func(e *event) bool { return e.at > m.at-retryDays*day && e.at < m.at+retryDays*day })
+
+	switch {
+	case w.lackedMembership(m, to):
+		w.excuse(membershipEnded, to, m.word)
+	case expiredEarly && later.of(absence, offline).days() >= retryDays-1:
 		to.checkToldOfGap(m)
+		w.excuse(expiredWhileAway, to, m.word)
+	case expiredEarly && recentRecoveries.any():
+		w.excuse(expiredAfterRecovery, to, m.word)
+	case expiredEarly && w.lacksIntroducer(m, to):
+		w.excuse(noIntroducer, to, m.word)
+	case lostContent || lostApproval:
+		w.excuse(authorRestored, to, m.word)
+	default:
+		w.report("arrival", "a message fails without a cause", "%s of %s to %s is %v", m.word, m.author, to, sent)
 	}
-	switch state {
-	case "delivered":
-		if !readerLostIt && !separated {
-			w.report("arrival", "a delivered message is not shown", "%s of %s to %s", m.word, m.author, to)
-		}
-	case "expired", "rejected", "abandoned", "skipped":
-		if !slices.ContainsFunc(w.events, func(e event) bool { return e.cause != membership && e.cause != quarantine }) {
-			w.report("arrival", "a message fails without a fault", "%s of %s to %s is %s", m.word, m.author, to, state)
-		}
-	case "": // the author has no copy for this addressee
-		lostByAuthor := m.deleted[m.author] || w.happened(m.step, m.author, restore) && m.author.wasTold(m.step, mayBeMissing, "status", "room read team")
-		if !separated && !lostByAuthor && !(m.room != "" && w.ownerHasForgotten(to, m.room)) && !w.isAuthorCutOff(m, to, copies) {
-			w.report("arrival", "a message is lost, and its author is not told", "%s of %s to %s", m.word, m.author, to)
-		}
-	default: // the author sees that it waits
-		if !separated && !(w.lacksIntroducer(m, to) && m.author.wasTold(m.step, notConnected, "outbox show "+m.id)) {
-			w.report("arrival", "a message still waits", "%s of %s to %s is %s", m.word, m.author, to, state)
-		}
+}
+
+// checkUnlistedCopy checks a missing message of which the author has no copy for the addressee.
+func (w *world) checkUnlistedCopy(m *message, to *person, copies map[*person]progress) {
+	// An author who has the post, but no such copy, has not heard of the addressee.
+	isUnknown := m.room != "" && len(copies) > 0
+
+	switch {
+	case m.deleted[m.author]:
+	case m.author.wasWarned(w.events.by(m.author).undoing(m.step), wasRestored, "status", "room read team"):
+		w.excuse(authorRestored, to, m.word)
+	case isUnknown && w.lackedMembership(m, to):
+		w.excuse(membershipEnded, to, m.word)
+	case isUnknown && w.ownerHasForgotten(to, m.room):
+		w.excuse(memberNotInBackup, to, m.room)
+	case isUnknown && w.isAuthorCutOff(m, to, copies):
+		w.excuse(noIntroducer, to, m.word)
+	default:
+		w.report("arrival", "a message is lost, and its author is not told", "%s of %s to %s", m.word, m.author, to)
 	}
+}
+
+// lackedMembership reports whether the author or the reader has been out of a post's room since it
+// was written. A direct message needs any one of the rooms that they have shared.
+func (w *world) lackedMembership(m *message, to *person) bool {
+	lacked := func(room string) bool {
+		return m.author.seat(room).asked && to.seat(room).asked && w.lackedRoom(m.author, to, room, m.step)
+	}
+	if m.room != "" {
+		return lacked(m.room)
+	}
+
+	keptRoom := slices.ContainsFunc(m.sharedRooms, func(room string) bool { return !lacked(room) })
+	return !keptRoom && slices.ContainsFunc(roomNames, lacked)
 }
 
 // isAuthorCutOff reports whether ended contacts have left nobody who can tell a post's author of a
 // newcomer, and the author sees that the post has not reached the owner.
-func (w *world) isAuthorCutOff(m *message, newcomer *person, copies map[*person]string) bool {
+func (w *world) isAuthorCutOff(m *message, newcomer *person, copies map[*person]progress) bool {
 	if !w.lacksIntroducer(m, newcomer) {
 		return false
 	}
+
 	owner := w.person(m.author.showRoom(m.room).Owner)
-	return w.areSeparated(m.author, owner) && copies[owner] != "" && copies[owner] != "delivered"
+	state := copies[owner].state
+	return w.lackedContact(m.author, owner, m.step) && state != "" && state != "delivered"
 }
 
 // lacksIntroducer reports whether an ended contact has left no member who can introduce a
 // post's author to an addressee. A member without contact to the owner learns of no newcomer,
 // and a newcomer without that contact never enters the room.
 func (w *world) lacksIntroducer(m *message, to *person) bool {
-	if m.room == "" || !w.happened(0, nil, endContact) {
+	if m.room == "" || !w.events.of(join).by(m.author, to).in(m.room).any() {
 		return false
 	}
+
 	owner := w.person(m.author.showRoom(m.room).Owner)
-	if w.areSeparated(to, owner) && to.showRoom(m.room).ID == "" {
+	lacksOwner := func(p *person) bool { return w.lackedContact(p, owner, m.step) }
+	if !lacksOwner(m.author) && !lacksOwner(to) {
+		return false
+	}
+	if lacksOwner(to) && to.showRoom(m.room).ID == "" {
 		return true
 	}
-	needed := []*person{m.author, to, owner}
+
 	return !slices.ContainsFunc(w.people, func(p *person) bool {
-		return p != m.author && p != to && p.seat(m.room).asked &&
-			!slices.ContainsFunc(needed, func(other *person) bool { return other != p && w.areSeparated(p, other) })
+		isThirdMember := p != m.author && p != to && p.seat(m.room).isMember()
+		reachesBoth := !w.lackedContact(p, m.author, m.step) && !w.lackedContact(p, to, m.step)
+		return isThirdMember && reachesBoth && !lacksOwner(p)
 	})
 }

@@ -21,8 +21,8 @@ func faultActions() [][]*action {
 		}}
 	}
 	return [][]*action{{
-		{line: "{days} days pass without {who}", weight: 2, cause: absence, when: isEarly, run: passDays},
-		{line: "{other} writes {new} to {room}, and {days} days pass without {who}", weight: 2, cause: absence,
+		{line: "{days} days pass without {who}", weight: 2, when: isEarly, run: passDays},
+		{line: "{other} writes {new} to {room}, and {days} days pass without {who}", weight: 2,
 			when: func(c call) bool { return isEarly(c) && bothAreMembers(c) }, run: func(c call) {
 				c.other.write(&message{word: c.args["{new}"], room: c.room}, false, func() bool { return c.other.run("send", c.room, c.args["{new}"]).ok() })
 				passDays(c)
@@ -30,9 +30,9 @@ func faultActions() [][]*action {
 		{line: "a night passes", weight: 2, run: func(c call) { c.w.advance(15 * hour) }},
 	}, {
 		{line: "{who} makes a backup", weight: 4, uses: "identity backup create",
-			when: func(c call) bool { return c.who.backup == "" }, run: func(c call) { c.who.backUp() }},
+			when: func(c call) bool { return c.who.backup == nil }, run: func(c call) { c.who.backUp() }},
 		{line: "{who} loses the laptop and restores the backup", weight: 4, uses: "identity backup restore, publish",
-			when: func(c call) bool { return c.who.backup != "" && relaysAreUp(c) }, run: func(c call) { c.who.restore() }},
+			when: func(c call) bool { return c.who.backup != nil && relaysAreUp(c) }, run: func(c call) { c.who.restore() }},
 	}, {
 		{line: "{who} moves to a new laptop", weight: 2, when: func(c call) bool { return c.who.old == nil && relaysAreUp(c) }, run: func(c call) {
 			c.who.stopAPI()
@@ -45,12 +45,12 @@ func faultActions() [][]*action {
 			p.machine, p.old = p.old, p.machine
 			before := p.acknowledgements.Load()
 			if c.typeLine(); p.acknowledgements.Load() > before { // otherwise it has taken nothing
-				c.w.note(oldLaptop, p, nil)
+				c.w.note(event{cause: oldLaptop, who: p})
 			}
 			p.machine, p.old = p.old, p.machine
 		}},
 	}, {
-		{line: "{relay} goes down", weight: 2, cause: outage, when: relaysAreUp, run: func(c call) { c.relay().stop() }},
+		{line: "{relay} goes down", weight: 2, when: relaysAreUp, run: func(c call) { c.relay().stop() }},
 		{line: "{relay} comes back", weight: 8, when: func(c call) bool { return !c.relay().isUp() }, run: func(c call) { c.relay().start() }},
 	}, {
 		{line: "the clock of {who} is off by {minutes} minutes", weight: 2, cause: wrongClock, run: func(c call) {
@@ -80,8 +80,8 @@ func faultActions() [][]*action {
 		{line: "{who}$ ace identity rotate --yes", weight: 1, cause: keyChange, run: changeKeys},
 		{line: "{who}$ ace identity move <{relay}> --yes", weight: 1, cause: keyChange, run: changeKeys},
 		{line: "{who}$ ace identity relay add <{relay}> && ace identity relay list", weight: 1},
-		{line: "{who}$ ace identity relay remove <{relay}> --yes", weight: 1, cause: outage},
-		{line: "{who}$ ace identity recover --next-root ~/.config/ace-recovery/default.next-root --new-next-root-out ~/next.key --yes", weight: 1, cause: keyChange, run: changeKeys},
+		{line: "{who}$ ace identity relay remove <{relay}> --yes", weight: 1, cause: keyChange},
+		{line: "{who}$ ace identity recover --next-root ~/.config/ace-recovery/default.next-root --new-next-root-out ~/next.key --yes", weight: 1, cause: recovery, run: changeKeys},
 	}}
 }
 
@@ -99,7 +99,15 @@ func (w *world) setRelays(change func(*relay)) {
 
 // passDays lets the others run ace every six days.
 func passDays(c call) {
-	for left := c.number("{days}"); left > 0; left -= 6 {
+	days := c.number("{days}")
+	for _, p := range c.w.people {
+		if p != c.who && p.isOffline() {
+			c.w.note(event{cause: offline, who: p, days: days})
+		}
+	}
+	c.w.note(event{cause: absence, who: c.who, days: days})
+
+	for left := days; left > 0; left -= 6 {
 		c.w.advance(min(left, 6) * day)
 		c.w.pullAll(c.who)
 	}
@@ -127,7 +135,7 @@ func (c call) interrupt(n int) bool {
 
 // changeKeys runs a command after which an earlier backup needs the recovery key.
 func changeKeys(c call) {
-	c.who.backup = ""
+	c.who.backup = nil
 	c.typeLine()
 }
 
@@ -135,12 +143,32 @@ func (p *person) passphraseFlag() string {
 	return "--backup-passphrase-file=" + p.writeFile("passphrase", "a long backup passphrase")
 }
 
+// backup is a backup file, with what the person had when it was made.
+type backup struct {
+	path  string
+	step  int
+	words map[string]bool
+	rooms map[string]roomView
+}
+
 func (p *person) backUp() bool {
-	path := filepath.Join(p.w.site.workDir(), fmt.Sprint(p.name, p.w.step, ".backup"))
-	if !p.run("identity", "backup", "create", "-o", path, "--include", "store", p.passphraseFlag()).ok() {
+	b := &backup{
+		path:  filepath.Join(p.w.site.workDir(), fmt.Sprint(p.name, p.w.step, ".backup")),
+		step:  p.w.step,
+		words: map[string]bool{},
+		rooms: map[string]roomView{},
+	}
+	for _, room := range roomNames {
+		b.rooms[room] = p.showRoom(room)
+	}
+	for _, e := range query[[]entry](p, "search", "word", "in:all") {
+		b.words[e.word()] = true
+	}
+
+	if !p.run("identity", "backup", "create", "-o", b.path, "--include", "store", p.passphraseFlag()).ok() {
 		return false
 	}
-	p.backup = path
+	p.backup = b
 	return true
 }
 
@@ -148,13 +176,13 @@ func (p *person) backUp() bool {
 func (p *person) restore() bool {
 	p.stopAPI()
 	old, backup := p.machine, p.backup
-	p.machine, p.backup = p.w.newMachine(fmt.Sprint(p.name, p.w.step)), ""
-	if r := p.run("identity", "backup", "restore", backup, "--yes", p.passphraseFlag()); !r.ok() {
+	p.machine, p.backup = p.w.newMachine(fmt.Sprint(p.name, p.w.step)), nil
+	if r := p.run("identity", "backup", "restore", backup.path, "--yes", p.passphraseFlag()); !r.ok() {
 		p.w.report("advice", "a backup cannot be restored", "%s: %s", p, r.err)
 		p.machine = old
 		return false
 	}
-	p.w.note(restore, p, nil)
+	p.w.note(event{cause: restore, who: p, backup: backup})
 	p.run("publish")
 	return true
 }

@@ -25,10 +25,19 @@ func swarm(random *rand.Rand) (actions []*action) {
 	return actions
 }
 
+// outcome is what a journey has done and found.
+type outcome struct {
+	steps      []step
+	violations []violation
+	excused    []excused
+}
+
 // generate runs the journey of a seed. A step depends on the outputs of the steps before it.
-func (s *site) generate(t *testing.T, seed uint64, length int) (steps []step, violations []violation) {
+func (s *site) generate(t *testing.T, seed uint64, length int) outcome {
 	w, random := s.open(t), rand.New(rand.NewPCG(seed, 0))
 	defer w.close()
+
+	var steps []step
 	actions := swarm(random)
 	for len(steps) < length {
 		a := actions[random.IntN(len(actions))]
@@ -40,7 +49,7 @@ func (s *site) generate(t *testing.T, seed uint64, length int) (steps []step, vi
 		}
 	}
 	w.finish()
-	return steps, w.violations
+	return outcome{steps, w.violations, w.excused}
 }
 
 func (w *world) randomStep(random *rand.Rand, a *action) step {
@@ -58,30 +67,32 @@ func (w *world) randomStep(random *rand.Rand, a *action) step {
 	return s
 }
 
-// replay runs those of the steps that are possible, and returns them.
-func (s *site) replay(t *testing.T, steps []step) (done []step, violations []violation) {
+// replay runs those of the steps that are possible.
+func (s *site) replay(t *testing.T, steps []step) outcome {
 	w := s.open(t)
 	defer w.close()
+
+	var done []step
 	for _, next := range steps {
 		if w.do(next) {
 			done = append(done, next)
 		}
 	}
 	w.finish()
-	return done, w.violations
+	return outcome{done, w.violations, w.excused}
 }
 
 // shrink removes steps as long as a violation of the same kind remains, in at most budget replays.
 // The order of goroutines differs between replays, so it repeats the last pass until that removes nothing.
-func shrink(replay func([]step) ([]step, []violation), steps []step, v violation, budget int) ([]step, violation) {
+func shrink(replay func([]step) outcome, steps []step, v violation, budget int) ([]step, violation) {
 	for size, removed := (len(steps)+1)/2, true; budget > 0 && (removed || size > 0); size /= 2 {
 		size, removed = max(size, 1), false
 		for end := len(steps); end > 0 && budget > 0; end -= size {
 			budget--
 			start := max(0, end-size)
-			done, violations := replay(slices.Concat(steps[:start], steps[end:]))
-			if i := slices.IndexFunc(violations, func(found violation) bool { return found.kind() == v.kind() }); i >= 0 {
-				steps, v, removed = done, violations[i], true
+			got := replay(slices.Concat(steps[:start], steps[end:]))
+			if i := slices.IndexFunc(got.violations, func(found violation) bool { return found.kind() == v.kind() }); i >= 0 {
+				steps, v, removed = got.steps, got.violations[i], true
 				end = min(end, len(steps)+size)
 			}
 		}
@@ -97,14 +108,14 @@ func TestShrinkingKeepsOnlyTheStepsOfAViolation(t *testing.T) {
 		steps = append(steps, step{action: a})
 	}
 	replays := 0
-	replay := func(steps []step) ([]step, []violation) {
+	replay := func(steps []step) outcome {
 		replays++
 		for _, a := range needed {
 			if !slices.ContainsFunc(steps, func(s step) bool { return s.action == a }) {
-				return steps, []violation{{promise: "arrival", rule: "is of another kind"}}
+				return outcome{steps: steps, violations: []violation{{promise: "arrival", rule: "is of another kind"}}}
 			}
 		}
-		return steps, []violation{fault}
+		return outcome{steps: steps, violations: []violation{fault}}
 	}
 	if short, v := shrink(replay, steps, fault, 150); len(short) != len(needed) || v != fault {
 		t.Errorf("%v after %d replays of:\n%s", v, replays, formatSteps(short))

@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 func seeds() (list []uint64) {
 	first, count := *firstSeed, *seedCount
 	if count == 0 {
-		first, count = 1, testsize.Rounds[uint64](1, 3, 200)
+		first, count = 1, testsize.Pick[uint64](1, 3)
 	} else if first == 0 {
 		first = 1 + rand.Uint64N(1e9)
 	}
@@ -49,16 +49,17 @@ func seeds() (list []uint64) {
 func TestJourneys(t *testing.T) {
 	testsize.Long(t)
 	var seen sync.Map
-	runAll(t, seeds(), func(seed uint64) string { return fmt.Sprint("seed ", seed) }, func(t *testing.T, s *site, seed uint64) {
-		steps, violations := s.generate(t, seed, *stepCount)
-		for _, v := range violations {
+	runAll(t, seeds(), func(seed uint64) string { return fmt.Sprint("seed ", seed) }, func(t *testing.T, s *site, seed uint64) outcome {
+		got := s.generate(t, seed, *stepCount)
+		for _, v := range got.violations {
 			if _, repeated := seen.LoadOrStore(v.kind(), true); repeated || v.promise == "words" {
 				t.Error(v)
 				continue
 			}
-			short, v := shrink(func(steps []step) ([]step, []violation) { return s.replay(t, steps) }, steps, v, *maxShrinks)
+			short, v := shrink(func(steps []step) outcome { return s.replay(t, steps) }, got.steps, v, *maxShrinks)
 			t.Errorf("%v\nTo repeat it, save these steps in testdata/NAME.journey:\n%s", v, formatSteps(short))
 		}
+		return got
 	})
 }
 
@@ -72,23 +73,25 @@ func TestRegressions(t *testing.T) {
 	files, err := filepath.Glob(pattern)
 	must(t, err)
 	name := func(file string) string { return strings.TrimSuffix(filepath.Base(file), ".journey") }
-	runAll(t, files, name, func(t *testing.T, s *site, file string) {
+	runAll(t, files, name, func(t *testing.T, s *site, file string) outcome {
 		text, err := os.ReadFile(file)
 		must(t, err)
 		steps, err := parseSteps(string(text))
 		must(t, err)
-		done, violations := s.replay(t, steps)
-		if len(done) < len(steps) {
-			t.Errorf("only these steps were possible:\n%s", formatSteps(done))
+		got := s.replay(t, steps)
+		if len(got.steps) < len(steps) {
+			t.Errorf("only these steps were possible:\n%s", formatSteps(got.steps))
 		}
-		for _, v := range violations {
+		for _, v := range got.violations {
 			t.Error(v)
 		}
+		return got
 	})
 }
 
-// runAll runs a subtest for each case. Each worker prepares one site and reuses it.
-func runAll[T any](t *testing.T, cases []T, name func(T) string, run func(*testing.T, *site, T)) {
+// runAll runs a subtest for each case, and logs how often each exception has applied.
+// Each worker prepares one site and reuses it.
+func runAll[T any](t *testing.T, cases []T, name func(T) string, run func(*testing.T, *site, T) outcome) {
 	if testing.Short() {
 		t.Skip("the journeys are too slow for the race detector")
 	}
@@ -97,16 +100,19 @@ func runAll[T any](t *testing.T, cases []T, name func(T) string, run func(*testi
 		queue <- c
 	}
 	close(queue)
+
+	var exceptions tally
 	var workers sync.WaitGroup
 	for range min(runtime.GOMAXPROCS(0), 1+len(cases)/3) {
 		s := newSite(t)
 		workers.Go(func() {
 			for c := range queue {
-				t.Run(name(c), func(t *testing.T) { run(t, s, c) })
+				t.Run(name(c), func(t *testing.T) { exceptions.add(run(t, s, c).excused) })
 			}
 		})
 	}
 	workers.Wait()
+	t.Logf("exceptions in %d journeys:\n%s", len(cases), &exceptions)
 }
 
 func must(t *testing.T, err error) {

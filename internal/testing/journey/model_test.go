@@ -5,6 +5,8 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+
+	"github.com/ace-toolkit/ace/core/fault"
 )
 
 var wordPattern = regexp.MustCompile(`word1\d\d`)
@@ -18,11 +20,14 @@ func words(text string) []string {
 type message struct {
 	word   string
 	step   int
+	at     int64 // the world's time of writing
 	author *person
 	room   string  // "" for a direct message
 	to     *person // the recipient of a direct message
 	isFile bool
 	id     string // the ID that the author was shown; "" if the message was refused
+
+	sharedRooms []string // the rooms that had admitted both sides of a direct message when it was written
 
 	wakes    *person // whom a post mentions or answers
 	wakesAll bool
@@ -30,7 +35,7 @@ type message struct {
 	readBy   map[string]bool
 
 	held        bool // it waits for approval, or was denied
-	wasHeld     bool // it has been approved
+	approvedAt  int  // the step of its approval, or 0
 	entitled    map[*person]bool
 	addressees  map[*person]bool // who must get it
 	relayed     map[*person]bool // for whom the author was told that a relay has it
@@ -51,11 +56,10 @@ func (w *world) message(word string) *message {
 
 // seat is what has been typed about one person's membership of one room.
 type seat struct {
-	asked    bool             // the person has asked to join, at any time
-	admitted bool             // the owner has listed it as a member
-	out      bool             // it has left or was removed, and has not asked to join since
-	everOut  bool             // it has left or was removed at any time
-	seenOut  map[*person]bool // whose ace room show has omitted it while it is out
+	asked    bool            // the person has asked to join, at any time
+	admitted bool            // the owner has listed it as a member
+	out      bool            // it has left or was removed, and has not asked to join since
+	seenOut  map[*person]int // the last step at which ace room show has omitted it while it is out
 }
 
 func (p *person) seat(room string) *seat {
@@ -69,51 +73,9 @@ func (s *seat) isMember() bool { return s.asked && !s.out }
 
 func (s *seat) ask() { s.asked, s.out, s.seenOut = true, false, nil }
 
-func (s *seat) leave() { s.out, s.everOut, s.seenOut = true, true, map[*person]bool{} }
-
-// cause is something that may delay a message or make it fail.
-type cause string
-
-const (
-	absence    cause = "absence"
-	restore    cause = "restore"
-	oldLaptop  cause = "old laptop"
-	outage     cause = "outage"
-	wrongClock cause = "wrong clock"
-	lyingRelay cause = "lying relay"
-	kill       cause = "kill"
-	keyChange  cause = "key change"
-	endContact cause = "ended contact"
-	departure  cause = "departure"
-	quarantine cause = "quarantine"
-	membership cause = "join or transfer"
-)
-
-// event is a cause at a step. who and other may be nil.
-type event struct {
-	cause      cause
-	step       int
-	who, other *person
-}
-
-func (w *world) note(c cause, who, other *person) {
-	w.events = append(w.events, event{c, w.step, who, other})
-}
-
-// happened reports whether one of the causes has affected a person since a step. A nil person
-// stands for anybody.
-func (w *world) happened(since int, p *person, causes ...cause) bool {
-	return slices.ContainsFunc(w.events, func(e event) bool {
-		return e.step >= since && slices.Contains(causes, e.cause) && (p == nil || e.who == p)
-	})
-}
-
-// areSeparated reports whether one of two people has ever ended their contact, or left a room.
-func (w *world) areSeparated(a, b *person) bool {
-	return slices.ContainsFunc(w.events, func(e event) bool {
-		return e.cause == endContact && (e.who == a && e.other == b || e.who == b && e.other == a) ||
-			e.cause == departure && (e.who == a || e.who == b)
-	})
+func (s *seat) leave() {
+	s.out = true
+	s.seenOut = map[*person]int{}
 }
 
 // entry is a message in the JSON of ace search, ace room read or ace outbox.
@@ -124,7 +86,8 @@ type entry struct {
 	Room      string
 	To        string
 	State     string
-	Members   []struct{ To, State string }
+	Reason    string
+	Members   []struct{ To, State, Reason string }
 	Untrusted json.RawMessage
 }
 
@@ -137,16 +100,30 @@ func (e entry) id() string {
 
 func (e entry) word() string { return string(wordPattern.Find(e.Untrusted)) }
 
-// copies returns the state of an outgoing message for each recipient.
-func (w *world) copies(e entry) map[*person]string {
-	states := map[*person]string{}
+// progress is what an author sees of a message for one recipient.
+type progress struct{ state, reason string }
+
+func (p progress) hasFailed() bool {
+	return slices.Contains([]string{"expired", "rejected", "abandoned", "skipped"}, p.state)
+}
+
+func (p progress) hasLeft() bool { return p.state == "relayed" || p.state == "delivered" }
+
+// copies returns the progress of an outgoing message for each recipient.
+func (w *world) copies(e entry) map[*person]progress {
+	copies := map[*person]progress{}
 	if p := w.person(e.To); p != nil {
-		states[p] = e.State
+		copies[p] = progress{e.State, e.Reason}
 	}
 	for _, c := range e.Members {
-		states[w.person(c.To)] = c.State
+		copies[w.person(c.To)] = progress{c.State, c.Reason}
 	}
-	return states
+	return copies
+}
+
+// showCopies runs ace outbox show for a message that the person may have deleted or lost.
+func (p *person) showCopies(m *message) map[*person]progress {
+	return p.w.copies(queryOptional[entry](p, fault.InvalidArgument, "outbox", "show", m.id))
 }
 
 // find returns a message in the person's mailbox.
@@ -158,36 +135,13 @@ func (p *person) find(word string) (entry, bool) {
 	return hits[len(hits)-1], true
 }
 
-// roomView is the JSON of ace room show.
-type roomView struct {
-	ID, State, Owner string
-	Members          []struct {
-		ID string `json:"ace_id"`
+// hasContact reports whether ace contact list shows the other person as admitted.
+func (p *person) hasContact(other *person) bool {
+	type contact struct {
+		ID    string `json:"ace_id"`
+		State string
 	}
-}
-
-func (v roomView) has(p *person) bool {
-	for _, m := range v.Members {
-		if m.ID == p.id {
-			return true
-		}
-	}
-	return false
-}
-
-// showRoom runs ace room show, and checks that no former member has returned by itself.
-func (p *person) showRoom(room string) roomView {
-	view := query[roomView](p, "room", "show", room)
-	for _, other := range p.w.people {
-		switch s := other.seat(room); {
-		case !s.out || view.State != "member":
-		case !view.has(other):
-			s.seenOut[p] = true
-		case s.seenOut[p] && !p.w.happened(0, nil, restore):
-			p.w.report("secrecy", "a former member returns", "%s lists %s in %s again", p, other, room)
-		}
-	}
-	return view
+	return slices.Contains(query[[]contact](p, "contact", "list"), contact{other.id, "admitted"})
 }
 
 // possibleReaders returns who has asked to join a room, except those of whose departure p knows.
@@ -212,7 +166,14 @@ func (p *person) write(m *message, byAgent bool, send func() bool) {
 	if m.room != "" {
 		readers = p.possibleReaders(m.room)
 	}
+	for _, room := range roomNames {
+		if m.to != nil && p.seat(room).admitted && m.to.seat(room).admitted {
+			m.sharedRooms = append(m.sharedRooms, room)
+		}
+	}
+	m.at = w.now()
 	w.messages = append(w.messages, m)
+
 	succeeded := send()
 	hit, found := p.lastWritten(m)
 	if !found {
@@ -226,12 +187,13 @@ func (p *person) write(m *message, byAgent bool, send func() bool) {
 		return
 	}
 	maps.Copy(m.entitled, readers)
-	for to, state := range w.copies(hit) {
-		m.addressees[to] = state != "skipped"
-		m.relayed[to] = state == "relayed" || state == "delivered"
+	for to, sent := range w.copies(hit) {
+		m.addressees[to] = sent.state != "skipped"
+		m.relayed[to] = sent.hasLeft()
 	}
 	for _, other := range w.people { // also a member of whom the author has not heard yet
-		if s := other.seat(m.room); m.room != "" && other != p && s.admitted && !s.everOut {
+		isOut := w.events.of(departure).by(other).in(m.room).since(m.step).any()
+		if m.room != "" && other != p && other.seat(m.room).admitted && !isOut {
 			m.addressees[other] = true
 		}
 	}
@@ -260,10 +222,11 @@ func (p *person) lastWritten(m *message) (entry, bool) {
 
 // noteApproval records an attempt to approve a held message after these recipients were shown.
 func (p *person) noteApproval(m *message, shown map[*person]bool) {
-	for to, state := range p.w.copies(query[entry](p, "outbox", "show", m.id)) {
-		if state == "queued" || state == "relayed" || state == "delivered" {
-			m.held, m.wasHeld = false, true
-			m.addressees[to], m.relayed[to] = true, state != "queued"
+	for to, sent := range p.showCopies(m) {
+		if sent.state == "queued" || sent.hasLeft() {
+			m.held = false
+			m.approvedAt = p.w.step
+			m.addressees[to], m.relayed[to] = true, sent.hasLeft()
 		}
 	}
 	for to, wasShown := range shown {

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
@@ -30,7 +31,7 @@ type person struct {
 	name, id string
 	machine  *machine
 	old      *machine // the laptop from before a move, or nil
-	backup   string   // the path of a backup that can be restored, or ""
+	backup   *backup  // one that can be restored, or nil
 	seats    map[string]*seat
 	isPaired bool
 	heard    []output // what ace has printed for the person
@@ -163,13 +164,53 @@ func (p *person) mustRun(args ...string) result {
 	return r
 }
 
-// query runs a command with --json. The result is zero if the command prints nothing.
-func query[T any](p *person, args ...string) (value T) {
+const failedQuery = "a command gives no result"
+
+// query runs a command with --json. A failure is a violation.
+func query[T any](p *person, args ...string) T { return queryOptional[T](p, "", args...) }
+
+// queryOptional is [query] for something that the person may not have. The result is zero if the
+// command fails with the code missing.
+func queryOptional[T any](p *person, missing fault.Code, args ...string) (value T) {
 	r := p.start(&process{args: append(args, "--json"), piped: true})
-	if r.out != "" {
-		must(p.w.t, json.NewDecoder(strings.NewReader(r.out)).Decode(&value))
+	if missing != "" && r.errorCode() == missing {
+		return value
 	}
+
+	hasFindings := args[0] == "doctor" && r.status == apperr.ExitLocal
+	if r.out == "" || (!r.ok() && !hasFindings) {
+		p.w.report("agreement", failedQuery, "%s$ ace %s: status %d\n%s", p, strings.Join(args, " "), r.status, r.err)
+		return value
+	}
+
+	must(p.w.t, json.NewDecoder(strings.NewReader(r.out)).Decode(&value))
 	return value
+}
+
+// errorCode returns the code with which a command with --json has failed, or "".
+func (r result) errorCode() fault.Code {
+	for line := range strings.Lines(r.err) {
+		var failure struct{ Error struct{ Code fault.Code } }
+		if json.Unmarshal([]byte(line), &failure) == nil && failure.Error.Code != "" {
+			return failure.Error.Code
+		}
+	}
+	return ""
+}
+
+// isOffline reports whether one of the person's relays is down, or refuses the person's clock.
+func (p *person) isOffline() bool {
+	if p.machine.skew.Load() > 5*minute {
+		return true
+	}
+	return slices.ContainsFunc(p.w.relays[:], func(r *relay) bool {
+		return !r.isUp() && strings.Contains(string(query[json.RawMessage](p, "identity", "relay", "list")), r.url())
+	})
+}
+
+// wasWarned reports whether one of the events has happened, and the person has read its warning since.
+func (p *person) wasWarned(events history, warning *regexp.Regexp, commands ...string) bool {
+	return events.any() && p.wasTold(events[0].step, warning, commands...)
 }
 
 // wasTold reports whether the person has read a warning since a step. If not, the person
@@ -219,7 +260,9 @@ func (p *person) serve(ready *regexp.Regexp, args ...string) *server {
 		return s
 	case <-exited:
 		s.stop()
-		if p.w.relaysAreUp() && m.skew.Load() == 0 {
+		if p.isOffline() {
+			p.w.excuse(serverOffline, p, args[0])
+		} else {
 			p.w.report("agreement", "a server does not start", "%s$ ace %s\n%s", p, strings.Join(args, " "), &c.err)
 		}
 		return nil

@@ -19,7 +19,7 @@ func (p *person) checkSecrecy(request, text string) {
 		switch {
 		case m.held && m.author != p:
 			p.w.report("secrecy", "a held message has left", "%s sees %s in %s", p, word, request)
-		case !m.entitled[p] && m.wasHeld:
+		case !m.entitled[p] && m.approvedAt > 0:
 			p.w.report("secrecy", "an approved post reaches a member that was not shown", "%s sees %s in %s", p, word, request)
 		case !m.entitled[p]:
 			p.w.report("secrecy", "a message reaches somebody who is not entitled to it", "%s sees %s in %s", p, word, request)
@@ -33,25 +33,38 @@ func (p *person) checkSecrecy(request, text string) {
 func (w *world) checkWithdrawals(holdings map[*person]holding) {
 	for _, m := range w.messages {
 		for _, p := range w.people {
-			if _, kept := holdings[p].entries[m.word]; !kept || m.withdrawer == nil {
-				continue
-			}
-			by := m.withdrawer
-			unconfirmed := regexp.MustCompile(`(?i)(confirm|withdr[ae]w.*waiting for|may still have).*\b` + p.name + `\b|\b` + p.name + `\b.*(confirm|may still have)`)
-			noLongerOwner := regexp.MustCompile(p.name + ` has not confirmed .* you no longer own the room`)
-			switch {
-			case w.happened(m.withdrawnAt, by, restore) && by.wasTold(m.withdrawnAt, mayBeMissing, "room read "+m.room):
-			case w.happened(m.withdrawnAt, p, oldLaptop) && p.wasTold(0, usedElsewhere, "status"):
-			case w.areSeparated(by, p) && by.wasTold(w.step, unconfirmed, "room read "+m.room+" --limit 0"):
-			case by != m.author && by.showRoom(m.room).Owner != by.id && by.wasTold(m.withdrawnAt, noLongerOwner, "room read "+m.room+" --limit 0"):
-			case w.happened(m.withdrawnAt, p, restore) && w.areSeparated(by, p) && p.wasTold(m.withdrawnAt, mayBeBack, "room read "+m.room+" --limit 0"):
-			case w.happened(m.withdrawnAt, p, restore):
-				w.report("secrecy", "a withdrawn post returns with a backup", "%s has %s, which %s has withdrawn", p, m.word, by)
-			case p.seat(m.room).everOut:
-				w.report("secrecy", "a former member keeps a withdrawn post", "%s has %s, which %s has withdrawn", p, m.word, by)
-			default:
-				w.report("secrecy", "a withdrawn post stays", "%s has %s, which %s has withdrawn", p, m.word, by)
+			if _, kept := holdings[p].entries[m.word]; kept && m.withdrawer != nil {
+				w.checkKeptPost(m, p)
 			}
 		}
+	}
+}
+
+// checkKeptPost checks a withdrawn post that a person still has.
+func (w *world) checkKeptPost(m *message, p *person) {
+	by := m.withdrawer
+	later := w.events.since(m.withdrawnAt)
+	restores := later.of(restore).by(p).where(func(e *event) bool { return e.backup.step < e.step })
+	unreachable := w.lackedContact(by, p, m.withdrawnAt) || w.lackedRoom(by, p, m.room, m.withdrawnAt)
+	gaveRoomAway := by != m.author && later.of(transfer).by(by).in(m.room).any()
+
+	read := "room read " + m.room + " --limit 0"
+	unconfirmed := regexp.MustCompile(`\b` + p.name + `\b.* the withdrawal of post ` + m.id[:8])
+
+	switch {
+	case by.wasWarned(later.by(by).undoing(m.withdrawnAt), mayBeBack, read):
+		w.excuse(withdrawalUndone, p, m.word)
+	case p.wasWarned(later.of(oldLaptop).by(p), usedElsewhere, "status"):
+		w.excuse(withdrawalOnOldLaptop, p, m.word)
+	case unreachable && by.wasTold(m.withdrawnAt, unconfirmed, read):
+		w.excuse(withdrawalUnconfirmed, p, m.word)
+	case gaveRoomAway && by.wasTold(m.withdrawnAt, unconfirmed, read):
+		w.excuse(withdrawerNotOwner, p, m.word)
+	case unreachable && p.wasWarned(restores, mayBeBack, read):
+		w.excuse(withdrawnPostInBackup, p, m.word)
+	case restores.any():
+		w.report("secrecy", "a withdrawn post returns with a backup", "%s has %s, which %s has withdrawn", p, m.word, by)
+	default:
+		w.report("secrecy", "a withdrawn post stays", "%s has %s, which %s has withdrawn", p, m.word, by)
 	}
 }

@@ -1,7 +1,6 @@
 package journey
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -34,7 +33,8 @@ type world struct {
 
 	step       int // the number of the current step, from 1
 	messages   []*message
-	events     []event
+	events     history
+	excused    []excused
 	violations []violation
 }
 
@@ -124,13 +124,14 @@ func (w *world) do(s step) bool {
 	w.offset.Add(20)
 	w.log("== %s", s)
 	if s.action.cause != "" {
-		w.note(s.action.cause, c.who, c.other)
+		w.note(event{cause: s.action.cause, who: c.who, other: c.other, room: c.room})
 	}
 	if s.action.run != nil {
 		s.action.run(c)
 	} else {
 		c.typeLine()
 	}
+	w.endEvents()
 	return true
 }
 
@@ -147,7 +148,7 @@ func (w *world) finish() {
 		p.machine.skew.Store(0)
 	}
 	for _, p := range w.people {
-		if w.happened(0, p, absence, restore, oldLaptop) {
+		if w.events.of(absence, restore, oldLaptop).by(p).any() {
 			p.readRoom("team")
 		}
 		p.releaseQuarantine()
@@ -157,11 +158,11 @@ func (w *world) finish() {
 	// These checks cost as much as several steps, so they cover only whom the last event affected.
 	p := w.people[len(w.messages)%len(w.people)]
 	if n := len(w.events); n > 0 {
-		p = cmp.Or(w.events[n-1].who, p)
+		p = w.events[n-1].who
 	}
 	p.compareViews("team")
 	for _, other := range w.people {
-		if other == p || w.happened(0, other, absence, restore, keyChange) {
+		if other == p || w.events.of(absence, restore, keyChange, recovery).by(other).any() {
 			other.followDoctor()
 		}
 	}
@@ -169,14 +170,13 @@ func (w *world) finish() {
 
 // settle lets everybody run ace at growing intervals, until the promises that need time hold.
 func (w *world) settle() {
-	before := len(w.violations)
 	// A peer may need a week to notice a recovery (06#receive-pipeline step 3). A file then needs more rounds.
 	pauses := []int64{2 * minute, 2 * hour, day, 2 * day, 5 * day, 2 * minute}
-	if w.happened(0, nil, endContact, departure) { // a withdrawal counts as unconfirmed after 30 days
+	if w.events.of(endContact, departure).any() { // a withdrawal counts as unconfirmed after 30 days
 		pauses = append(pauses, slices.Repeat([]int64{6 * day}, 5)...)
 	}
-	for _, pause := range pauses {
-		w.violations = w.violations[:before]
+
+	for i, pause := range pauses {
 		w.advance(pause)
 		w.pullAll(nil)
 		w.pullAll(nil)
@@ -184,12 +184,19 @@ func (w *world) settle() {
 		for _, p := range w.people {
 			holdings[p] = p.holding()
 		}
-		before = len(w.violations)
+
+		violationsBefore := len(w.violations)
+		excusedBefore := len(w.excused)
 		w.checkArrival(holdings)
 		w.checkWithdrawals(holdings)
 		w.checkMembersAgree()
-		if len(w.violations) == before {
+
+		found := w.violations[violationsBefore:]
+		queryFailed := slices.ContainsFunc(found, func(v violation) bool { return v.rule == failedQuery })
+		if len(found) == 0 || queryFailed || i == len(pauses)-1 {
 			return
 		}
+		w.violations = w.violations[:violationsBefore]
+		w.excused = w.excused[:excusedBefore]
 	}
 }
