@@ -70,6 +70,23 @@ func (n *Node) copyForFeature(tx *store.Tx, o feature.Original, peer string, now
 	return tx.SaveOutbox(entry)
 }
 
+// resumeForFeature implements [feature.Tx.Resume].
+func (n *Node) resumeForFeature(tx *store.Tx, messageID string, now int64) error {
+	entry, err := findEntry(tx, messageID)
+	if err != nil {
+		return err
+	}
+
+	err = n.reopenFile(tx, entry)
+	if errors.Is(err, fault.InvalidArgument) { // the content is gone
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return requeue(tx, &entry, now)
+}
+
 // copyEntry returns a new pending entry for peer, with the content and the lifetime of source.
 func copyEntry(source store.OutboxEntry, peer string, now int64) store.OutboxEntry {
 	entry := store.OutboxEntry{

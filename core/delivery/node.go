@@ -152,6 +152,7 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		Queue:    n.queueForFeature,
 		Judge:    n.judgeForFeature,
 		Copy:     n.copyForFeature,
+		Resume:   n.resumeForFeature,
 		Contacts: n.contactsForFeature,
 	})
 

@@ -224,6 +224,13 @@ func (tx *Tx) Copy(o Original, peer string) error {
 	return tx.host.outbox.Copy(tx.Store, o, peer, tx.Now)
 }
 
+// Resume continues a pending message to peer that the feature has stopped as expired. The message
+// keeps its deadline, and a file whose content is gone stays expired. The next turn sends it.
+func (tx *Tx) Resume(messageID, peer string) error {
+	tx.host.SendSoon(peer)
+	return tx.host.outbox.Resume(tx.Store, messageID, tx.Now)
+}
+
 // Contacts returns the operations on contacts.
 func (tx *Tx) Contacts() Contacts { return tx.host.outbox.Contacts(tx.Store, tx.Now) }
 

@@ -43,6 +43,7 @@ type Outbox struct {
 	Queue    func(tx *store.Tx, m Message, now int64) (id string, err error)
 	Judge    func(tx *store.Tx, m Message, now int64) error
 	Copy     func(tx *store.Tx, o Original, peer string, now int64) error
+	Resume   func(tx *store.Tx, messageID string, now int64) error
 	Contacts func(tx *store.Tx, now int64) Contacts
 }
 

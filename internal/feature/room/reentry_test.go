@@ -39,3 +39,26 @@ func TestEnteringARoomAgainSendsNoEarlierPosts(t *testing.T) {
 		t.Errorf("the removed member has a copy, which is %s", state)
 	}
 }
+
+func TestAMemberThatHasReturnedGetsOnlyThePostsSinceItsReturn(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 3)
+	team := w.team("ann", "bob", "cat")
+	ann, bob, cat := team[0], team[1], team[2]
+	bob.cutOff(cat.config.Relay)
+
+	ann.expel(cat)
+	settle(ann, cat)
+	bob.post("while cat is out")
+
+	w.now.Add(3600)
+	cat.join(ann.link(1))
+	settle(ann, cat)
+	w.now.Add(3600)
+	bob.post("after the return")
+
+	bob.pull() // he learns of both changes
+	bob.cutOff("")
+	w.meet(team...)
+	cat.wantPosts("after the return")
+}

@@ -3,6 +3,7 @@ package post
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature"
@@ -93,22 +94,63 @@ func (tx Tx) CatchUp() error {
 }
 
 func (tx Tx) catchUpWith(m membership) error {
-	if refused, err := tx.IsRefused(m.peer); err != nil || refused {
-		if err != nil {
-			return err
-		}
-		return tx.Run("UPDATE room_member SET catch_up = 0 WHERE room = ? AND peer = ?", m.room, m.peer)
-	}
-	missed, err := tx.Texts(`SELECT id FROM post AS p WHERE room = ?1 AND ?2 <> ?3 AND own AND NOT stopped AND NOT earlier
-		AND written_at + coalesce(clock_offset, ?4) >= (SELECT joined_at FROM room_member JOIN room ON id = room WHERE room = ?1 AND peer = ?2 AND NOT gone AND state = 'member')
-		AND NOT EXISTS (SELECT 1 FROM room_copy WHERE room = ?1 AND post = p.key AND peer = ?2) ORDER BY +rowid`, m.room, m.peer, tx.Self, tx.RelayNow()-tx.Now)
-	for i := 0; err == nil && i < len(missed); i++ {
-		err = tx.copyPost(m, missed[i])
-	}
+	refused, err := tx.IsRefused(m.peer)
 	if err != nil {
 		return err
 	}
+
+	if !refused {
+		if err := tx.resumeCopies(m); err != nil {
+			return err
+		}
+		if err := tx.addCopies(m); err != nil {
+			return err
+		}
+	}
 	return tx.Run("UPDATE room_member SET catch_up = 0 WHERE room = ? AND peer = ?", m.room, m.peer)
+}
+
+// writtenSinceJoin matches the posts p that this identity, ?3, has written in the room ?1 since the
+// member ?2 has joined. ?4 is the present correction of the clock.
+const writtenSinceJoin = `p.room = ?1 AND ?2 <> ?3 AND p.own AND NOT p.stopped AND NOT p.earlier
+	AND p.written_at + coalesce(p.clock_offset, ?4) >= (
+		SELECT joined_at FROM room_member JOIN room ON id = room WHERE room = ?1 AND peer = ?2 AND NOT gone AND state = 'member')`
+
+// resumeCopies undoes [Tx.StopCopies] for the posts that were written after a member had returned,
+// but before this identity learnt of its departure.
+func (tx Tx) resumeCopies(m membership) error {
+	stopped, err := tx.Texts(`SELECT c.message_id FROM post AS p
+		CROSS JOIN room_copy AS c ON c.room = p.room AND c.post = p.key AND c.peer = ?2
+		CROSS JOIN outbox AS o ON o.message_id = c.message_id
+		WHERE `+writtenSinceJoin+` AND +o.state = 'expired' AND +o.reason = ?5 AND NOT o.abandoned`,
+		m.room, m.peer, tx.Self, tx.RelayNow()-tx.Now, delivery.ReasonRevoked)
+	if err != nil {
+		return err
+	}
+
+	for _, id := range stopped {
+		if err := tx.Resume(id, m.peer); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addCopies queues the posts since a member's join that have no copy for it.
+func (tx Tx) addCopies(m membership) error {
+	missed, err := tx.Texts(`SELECT id FROM post AS p WHERE `+writtenSinceJoin+`
+		AND NOT EXISTS (SELECT 1 FROM room_copy WHERE room = ?1 AND post = p.key AND peer = ?2) ORDER BY +rowid`,
+		m.room, m.peer, tx.Self, tx.RelayNow()-tx.Now)
+	if err != nil {
+		return err
+	}
+
+	for _, id := range missed {
+		if err := tx.copyPost(m, id); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // copyPost queues a post for one more member, unless it has needed approval.
