@@ -1,6 +1,7 @@
 package journey
 
 import (
+	"regexp"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -22,9 +23,7 @@ func (p *person) holding() holding {
 	if !p.takesPart() {
 		return h
 	}
-	for _, e := range query[[]entry](p, "outbox", "list") {
-		h.copies[e.id()] = p.w.copies(e)
-	}
+	h.copies = p.outbox()
 	for _, e := range query[[]entry](p, "search", "word", "in:all") {
 		m := p.w.message(e.word())
 		if _, repeated := h.entries[e.word()]; repeated && m.room == "" && m.to != m.author {
@@ -39,7 +38,8 @@ func (p *person) holding() holding {
 			continue
 		}
 		for word, e := range p.timeline(room) {
-			if h.entries[word] = e; len(e.Members) > 0 {
+			h.entries[word] = e
+			if h.copies[e.id()] == nil { // only the outbox has the reasons
 				h.copies[e.id()] = p.w.copies(e)
 			}
 		}
@@ -152,8 +152,11 @@ func (w *world) checkFailedCopy(m *message, to *person, sent progress) {
 
 	// The text of a post waits for 90 days, which is longer than any absence in a journey.
 	expiredEarly := sent.state == "expired" && (m.room == "" || m.isFile)
-	lostContent := m.isFile && later.of(restore).by(m.author).any() // a backup has no files
-	lostApproval := later.by(m.author).undoing(m.approvedAt).any()
+	// A backup stops the messages that have no receipt.
+	stoppedBy := later.of(restore).by(m.author).where(func(e *event) bool { return e.backup.copies[m.id][to].isUnfinished() })
+	needsNewMessage := m.isFile || stoppedBy.undoing(m.approvedAt).any()
+	retryHint := regexp.MustCompile(`ace outbox retry .*` + m.id[:8])
+
 	recentRecoveries := pair.of(recovery).where(func(e *event) bool { return e.at > m.at-retryDays*day && e.at < m.at+retryDays*day })
 
 	switch {
@@ -166,8 +169,12 @@ func (w *world) checkFailedCopy(m *message, to *person, sent progress) {
 		w.excuse(expiredAfterRecovery, to, m.word)
 	case expiredEarly && w.lacksIntroducer(m, to):
 		w.excuse(noIntroducer, to, m.word)
-	case lostContent || lostApproval:
-		w.excuse(authorRestored, to, m.word)
+	case needsNewMessage && m.author.wasWarned(stoppedBy, notSentAgain):
+		w.excuse(stoppedByBackup, to, m.word)
+	case m.author.wasWarned(stoppedBy, retryHint):
+		// The report makes [world.settle] run another round, in which the text must arrive.
+		r := m.author.run("outbox", "retry", m.id)
+		w.report("advice", "a text that a backup has stopped cannot be sent again", "%s of %s to %s: %s", m.word, m.author, to, r.err)
 	default:
 		w.report("arrival", "a message fails without a cause", "%s of %s to %s is %v", m.word, m.author, to, sent)
 	}

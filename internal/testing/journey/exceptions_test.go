@@ -15,6 +15,7 @@ const (
 	takenByOldLaptop
 	lateAfterGap
 	authorRestored
+	stoppedByBackup
 	contactEnded
 	membershipEnded
 	expiredWhileAway
@@ -44,7 +45,8 @@ var exceptionTexts = [exceptionCount]string{
 	readerRestored:        "arrival: the reader has restored a backup without the message",
 	takenByOldLaptop:      "arrival: the reader's old laptop has taken the message",
 	lateAfterGap:          "arrival: a relayed post is not there when its reader returns",
-	authorRestored:        "arrival: the author has restored a backup without the message, its approval or its file",
+	authorRestored:        "arrival: the author has restored a backup without the message",
+	stoppedByBackup:       "arrival: the author's backup has stopped a file or a held message",
 	contactEnded:          "arrival: the author or the reader has blocked or revoked the other",
 	membershipEnded:       "arrival: the author or the reader has left the room that the message needs",
 	expiredWhileAway:      "arrival: a private message or file has expired while one side was away or offline",
@@ -73,6 +75,7 @@ var exceptionTexts = [exceptionCount]string{
 var (
 	wasAway          = regexp.MustCompile(`You were away.* may (be missing|still come)`)
 	wasRestored      = regexp.MustCompile(`a backup, so .* may be missing`)
+	notSentAgain     = regexp.MustCompile(`the backup has .* without a receipt`)
 	mayBeBack        = regexp.MustCompile(`withdrawn.* may be back`)
 	needsNewLink     = regexp.MustCompile(`You have not joined .* Ask its owner for a new link`)
 	lacksLaterMember = regexp.MustCompile(`after your backup was made, they are missing from its members`)

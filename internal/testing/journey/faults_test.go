@@ -145,18 +145,20 @@ func (p *person) passphraseFlag() string {
 
 // backup is a backup file, with what the person had when it was made.
 type backup struct {
-	path  string
-	step  int
-	words map[string]bool
-	rooms map[string]roomView
+	path   string
+	step   int
+	words  map[string]bool
+	rooms  map[string]roomView
+	copies map[string]map[*person]progress // see [person.outbox]
 }
 
 func (p *person) backUp() bool {
 	b := &backup{
-		path:  filepath.Join(p.w.site.workDir(), fmt.Sprint(p.name, p.w.step, ".backup")),
-		step:  p.w.step,
-		words: map[string]bool{},
-		rooms: map[string]roomView{},
+		path:   filepath.Join(p.w.site.workDir(), fmt.Sprint(p.name, p.w.step, ".backup")),
+		step:   p.w.step,
+		words:  map[string]bool{},
+		rooms:  map[string]roomView{},
+		copies: p.outbox(),
 	}
 	for _, room := range roomNames {
 		b.rooms[room] = p.showRoom(room)

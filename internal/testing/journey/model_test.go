@@ -107,6 +107,10 @@ func (p progress) hasFailed() bool {
 	return slices.Contains([]string{"expired", "rejected", "abandoned", "skipped"}, p.state)
 }
 
+func (p progress) isUnfinished() bool {
+	return slices.Contains([]string{"pending_approval", "queued", "relayed"}, p.state)
+}
+
 func (p progress) hasLeft() bool { return p.state == "relayed" || p.state == "delivered" }
 
 // copies returns the progress of an outgoing message for each recipient.
@@ -119,6 +123,15 @@ func (w *world) copies(e entry) map[*person]progress {
 		copies[w.person(c.To)] = progress{c.State, c.Reason}
 	}
 	return copies
+}
+
+// outbox returns the progress of the person's messages, by ID and recipient.
+func (p *person) outbox() map[string]map[*person]progress {
+	all := map[string]map[*person]progress{}
+	for _, e := range query[[]entry](p, "outbox", "list") {
+		all[e.id()] = p.w.copies(e)
+	}
+	return all
 }
 
 // showCopies runs ace outbox show for a message that the person may have deleted or lost.
