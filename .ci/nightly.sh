@@ -11,6 +11,9 @@ check_workflows() { go run "$ACTIONLINT" .github/workflows/*.yml; }
 # nightly_sim starts at another seed each day.
 nightly_sim() { make sim SEEDS=10000 SEED=$(($(date +%s) / 86400 * 10000)); }
 
+# nightly_journeys starts at another seed each day.
+nightly_journeys() { make journeys SEEDS=200 SEED=$(($(date +%s) / 86400 * 200)); }
+
 nightly_calendars() { record_failures go test -vet=off -timeout 0 ./internal/testing/calendar -run TestCalendars -seeds 40; }
 
 mixed_rooms() {
