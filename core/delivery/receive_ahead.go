@@ -28,54 +28,75 @@ func (a *ahead) verified(state *kel.State, now int64) bool {
 	return a.pin != nil && a.pin.LastHash() == state.LastHash() && a.now == now
 }
 
-// workAhead fills in the entries' results for the packets of pinned senders. It ignores
-// errors, which the pipeline meets again.
+// workAhead decodes the entries, and verifies and decrypts the packets of pinned senders.
+// It ignores errors, because the pipeline repeats each step that has failed here.
 func (c *chunk) workAhead(tx *store.Tx, entries []fetched, now int64) {
-	var list []*ahead
-	for _, e := range entries {
-		if !e.ahead.started {
-			e.ahead.entry, e.ahead.started = e.Entry, true
-			list = append(list, e.ahead)
+	var work []*ahead
+	for _, entry := range entries {
+		if entry.ahead.started {
+			continue
 		}
+		entry.ahead.entry = entry.Entry
+		entry.ahead.started = true
+		work = append(work, entry.ahead)
 	}
-	onAllCores(c.n, list, func(a *ahead) { a.packet, _ = packet.DecodeValue(a.entry.Packet) })
+	onAllCores(c.n, work, func(a *ahead) { a.packet, _ = packet.DecodeValue(a.entry.Packet) })
+
 	c.cache.at(now)
-	list = slices.DeleteFunc(list, func(a *ahead) bool {
-		if a.packet == nil || a.packet.To != c.n.id.ACEID() {
-			return true
-		}
-		sender, err := (&incoming{n: c.n, now: now, cache: c.cache, packet: a.packet}).loadPeer(tx)
-		if how := admission.Receive(sender.State()); err == nil && how != admission.Drop && how != admission.Candidate {
-			a.pin, a.now = sender.Pin, now
-		}
-		return a.pin == nil
-	})
-	onAllCores(c.n, list, func(a *ahead) {
+	for _, a := range work {
+		a.pin = c.senderPin(tx, a.packet, now)
+		a.now = now
+	}
+	work = slices.DeleteFunc(work, func(a *ahead) bool { return a.pin == nil })
+	onAllCores(c.n, work, func(a *ahead) {
 		if a.packet.VerifySignature(a.pin, now) != nil {
 			a.pin = nil
 		}
 	})
+
 	byPrekey := map[string][]*ahead{}
-	for _, a := range list {
+	for _, a := range work {
 		if a.pin != nil {
 			byPrekey[a.packet.Prekey] = append(byPrekey[a.packet.Prekey], a)
 		}
 	}
-	for id, list := range byPrekey {
-		if len(list) > 1 {
-			c.openAhead(tx, id, list, now)
+	for prekeyID, group := range byPrekey {
+		if len(group) > 1 {
+			c.openAhead(tx, prekeyID, group, now)
 		}
 	}
 }
 
-func (c *chunk) openAhead(tx *store.Tx, prekeyID string, list []*ahead, now int64) {
-	k, ok, err := tx.Prekey(prekeyID)
-	if err != nil || !ok {
+// senderPin returns the log against which step 4 would verify a packet, or nil if the packet
+// would not reach that step.
+func (c *chunk) senderPin(tx *store.Tx, p *packet.Packet, now int64) *kel.State {
+	if p == nil || p.To != c.n.id.ACEID() {
+		return nil
+	}
+
+	in := &incoming{n: c.n, now: now, cache: c.cache, packet: p}
+	sender, err := in.loadPeer(tx)
+	if err != nil {
+		return nil
+	}
+
+	treatment := admission.Receive(sender.State())
+	if treatment == admission.Drop || treatment == admission.Candidate {
+		return nil
+	}
+	return sender.Pin
+}
+
+// openAhead decrypts a group of packets that are encrypted to the same prekey.
+func (c *chunk) openAhead(tx *store.Tx, prekeyID string, group []*ahead, now int64) {
+	stored, found, err := tx.Prekey(prekeyID)
+	if err != nil || !found {
 		return
 	}
+
 	_ = tx.UsePrekey(prekeyID, func(key *suite.DecapsulationKey) error {
-		onAllCores(c.n, list, func(a *ahead) {
-			if peers.MayOpen(k, a.packet.From, now) {
+		onAllCores(c.n, group, func(a *ahead) {
+			if peers.MayOpen(stored, a.packet.From, now) {
 				a.plaintext, _ = a.packet.Open(key)
 			}
 		})

@@ -37,23 +37,34 @@ func newTxCache(tx *store.Tx, s SeenStore) *txCache { return &txCache{seen: s.in
 
 // takeCache returns the previous chunk's cache if it is still valid, or a new one.
 func (n *Node) takeCache(tx *store.Tx) (*txCache, error) {
-	c := n.lastCache.Swap(nil)
+	cache := n.lastCache.Swap(nil)
 	version, err := tx.Version()
-	if c == nil || err != nil || c.version != version || c.own != n.id.State() {
-		c = newTxCache(tx, n.seen)
-		c.own = n.id.State()
+	if err != nil {
+		return nil, err
 	}
-	c.seen.tx = tx
-	c.room = 0 // the version does not cover handled marks
-	return c, err
+
+	valid := cache != nil && cache.version == version && cache.own == n.id.State()
+	if !valid {
+		cache = newTxCache(tx, n.seen)
+		cache.own = n.id.State()
+	}
+
+	cache.seen.tx = tx
+	cache.room = 0 // the version does not cover handled marks
+	return cache, nil
 }
 
 // at sets the clock reading. It empties the peer caches if the time has changed or
 // there are too many.
 func (c *txCache) at(now int64) {
-	if c.now != now || c.peers == nil || len(c.peers) > peers.CacheSize {
-		c.now, c.pruned, c.peers = now, false, map[string]*peerCache{}
+	reusable := c.now == now && c.peers != nil && len(c.peers) <= peers.CacheSize
+	if reusable {
+		return
 	}
+
+	c.now = now
+	c.pruned = false
+	c.peers = map[string]*peerCache{}
 }
 
 // of returns the cache of a peer.
@@ -66,6 +77,7 @@ func (c *txCache) of(id string) *peerCache {
 	return p
 }
 
+// forget drops the cached rows of a peer.
 func (c *txCache) forget(id string) { delete(c.peers, id) }
 
 // once returns the cached value, calling read to fill the cache if necessary.
@@ -73,21 +85,26 @@ func once[T any](cached **T, read func() (T, error)) (T, error) {
 	if *cached != nil {
 		return **cached, nil
 	}
-	v, err := read()
-	if err == nil {
-		*cached = &v
+
+	value, err := read()
+	if err != nil {
+		return value, err
 	}
-	return v, err
+	*cached = &value
+	return value, nil
 }
 
 // loadPeer returns the sender's stored state.
 func (in *incoming) loadPeer(tx *store.Tx) (peers.Peer, error) {
 	from := in.packet.From
-	return once(&in.cache.of(from).peer, func() (peers.Peer, error) { return in.n.peers.Load(tx, from, in.now) })
+	cache := in.cache.of(from)
+	return once(&cache.peer, func() (peers.Peer, error) {
+		return in.n.peers.Load(tx, from, in.now)
+	})
 }
 
-// deleteEndedSeeds deletes expired seeds once per clock reading.
-func (in *incoming) deleteEndedSeeds(tx *store.Tx) error {
+// deleteExpiredSeeds deletes expired seeds once per clock reading.
+func (in *incoming) deleteExpiredSeeds(tx *store.Tx) error {
 	if in.cache.pruned {
 		return nil
 	}
@@ -115,54 +132,69 @@ func (in *incoming) reserveRoom(tx *store.Tx) error {
 // applyIssuer applies the issuer rule of 04#peer-prekeys to a packet that was decrypted
 // with a peer prekey.
 func (in *incoming) applyIssuer(tx *store.Tx) error {
-	p := in.cache.of(in.packet.From)
-	before, err := p.loadIssuer(tx, in.packet.From)
+	cache := in.cache.of(in.packet.From)
+	before, err := cache.loadIssuer(tx, in.packet.From)
 	if err != nil {
 		return err
 	}
+
 	after, deleted := before.Opened(in.packet.Prekey, in.now)
-	p.issuer = &after
+	cache.issuer = &after
 	return peers.SaveIssuer(tx, before, after, deleted)
 }
 
 // recordHeld applies the holder rule of 04#peer-prekeys to a decrypted packet.
-func (in *incoming) recordHeld(tx *store.Tx, c prekey.Carried) error {
-	p := in.cache.of(in.packet.From)
-	held, err := once(&p.held, func() (prekey.Held, error) { return peers.LoadHeldPrekey(tx, in.packet.From) })
+func (in *incoming) recordHeld(tx *store.Tx, carried prekey.Carried) error {
+	from := in.packet.From
+	cache := in.cache.of(from)
+	held, err := once(&cache.held, func() (prekey.Held, error) { return peers.LoadHeldPrekey(tx, from) })
 	if err != nil {
 		return err
 	}
-	next, recorded := held.Record(c)
+
+	next, recorded := held.Record(carried)
 	if !recorded {
 		return nil
 	}
-	p.held = &next
-	return tx.SetHeldPrekey(in.packet.From, store.HeldPrekey{PublicKey: next.PublicKey, Timestamp: next.Timestamp, Pin: next.Pin})
+
+	cache.held = &next
+	return tx.SetHeldPrekey(from, store.HeldPrekey{
+		PublicKey: next.PublicKey,
+		Timestamp: next.Timestamp,
+		Pin:       next.Pin,
+	})
 }
 
 // changesPeer reports whether the packet may have invalidated its sender's cache. The
 // peer prekey rules do not count, because they update the cache themselves.
 func (in *incoming) changesPeer() bool {
-	return in.contact != nil || in.recovery != nil || in.receipt != nil && (in.permit != nil || in.receipt.Prekey != "") ||
-		in.content != nil && in.content.Admission != nil
+	changesContact := in.contact != nil || in.recovery != nil
+	renewsPermit := in.receipt != nil && in.permit != nil
+	refusesPrekey := in.receipt != nil && in.receipt.Prekey != ""
+	hasRecoveryData := in.content != nil && in.content.Admission != nil
+	return changesContact || renewsPermit || refusesPrekey || hasRecoveryData
 }
 
+// loadIssuer returns the state of the prekeys that this identity has offered to a peer.
 func (p *peerCache) loadIssuer(tx *store.Tx, id string) (prekey.Issuer, error) {
 	return once(&p.issuer, func() (prekey.Issuer, error) { return peers.LoadIssuer(tx, id) })
 }
 
-// offer returns the peer prekey to carry in the next packet to a peer, which is signed
-// at t. The packet must not be posted before tx commits (04#peer-prekeys).
-func (p *peerCache) offer(tx *store.Tx, id string, t, now int64) (publicKey []byte, err error) {
+// offer returns the peer prekey to carry in the next packet to a peer. The packet must
+// not be posted before tx commits (04#peer-prekeys).
+func (p *peerCache) offer(tx *store.Tx, id string, signedAt, now int64) (publicKey []byte, err error) {
 	before, err := p.loadIssuer(tx, id)
 	if err != nil {
 		return nil, err
 	}
-	after, carried, deleted := before.Offer(now, t)
+
+	after, carried, deleted := before.Offer(now, signedAt)
 	if err := peers.SaveIssuer(tx, before, after, deleted); err != nil {
 		return nil, err
 	}
-	if carried.Seed != nil { // newly generated, and now stored
+
+	// A newly generated seed is now stored, and must not stay in the cache.
+	if carried.Seed != nil {
 		carried.Seed.Destroy()
 		after.Offered.Seed = nil
 	}

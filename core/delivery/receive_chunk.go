@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -46,108 +45,149 @@ type chunkEntry struct {
 // all entries are left to be processed alone, so that the failure affects only the
 // entry that caused it.
 func (n *Node) processChunk(ctx context.Context, entries []fetched, clock func() int64, jobs *dispatcher) *chunk {
-	c := &chunk{n: n, jobs: jobs}
+	// An entry that this chunk does not reach keeps its results for the next chunk.
 	for i := range entries {
-		entries[i].ahead = cmp.Or(entries[i].ahead, &ahead{}) // it is kept for the next chunk
+		if entries[i].ahead == nil {
+			entries[i].ahead = &ahead{}
+		}
 	}
-	err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
-		if c.cache, err = n.takeCache(tx); err != nil {
-			return err
-		}
-		if len(entries) > 1 && !n.sequential {
-			c.workAhead(tx, entries, clock())
-		}
-		for _, e := range entries {
-			if err := c.add(ctx, tx, e, clock()); err != nil {
-				return err
-			}
-			if c.barrier {
-				break
-			}
-		}
-		c.cache.version, err = tx.Version()
-		return err
-	})
+
+	c := &chunk{n: n, jobs: jobs}
+	err := n.store.Update(ctx, func(tx *store.Tx) error { return c.fill(ctx, tx, entries, clock) })
 	if err != nil {
 		return &chunk{n: n, barrier: true, alone: len(entries)}
 	}
+
+	// The transaction has ended, so nothing may refer to it any more.
 	c.cache.seen.tx = nil
 	n.lastCache.Store(c.cache)
-	for _, ce := range c.entries {
-		ce.in.tx, ce.in.cache = nil, nil
+	for _, entry := range c.entries {
+		entry.in.tx = nil
+		entry.in.cache = nil
 	}
 	return c
 }
 
+// fill adds entries to the chunk until one of them sets the barrier.
+func (c *chunk) fill(ctx context.Context, tx *store.Tx, entries []fetched, clock func() int64) (err error) {
+	c.cache, err = c.n.takeCache(tx)
+	if err != nil {
+		return err
+	}
+	if len(entries) > 1 && !c.n.sequential {
+		c.workAhead(tx, entries, clock())
+	}
+
+	for _, entry := range entries {
+		if err := c.add(ctx, tx, entry, clock()); err != nil {
+			return err
+		}
+		if c.barrier {
+			break
+		}
+	}
+
+	c.cache.version, err = tx.Version()
+	return err
+}
+
 // add runs steps 1 to 10 for one entry and prepares step 11.
-func (c *chunk) add(ctx context.Context, tx *store.Tx, e fetched, now int64) error {
+func (c *chunk) add(ctx context.Context, tx *store.Tx, f fetched, now int64) error {
 	c.cache.at(now)
-	in := &incoming{n: c.n, now: now, jobs: c.jobs, tx: tx, cache: c.cache, ahead: *e.ahead}
-	err := in.run(ctx, e.Packet)
-	var s *stop
-	switch {
-	case errors.Is(err, errNeedsNetwork):
-		c.barrier, c.alone = true, 1
+	in := &incoming{
+		n:     c.n,
+		now:   now,
+		jobs:  c.jobs,
+		tx:    tx,
+		cache: c.cache,
+		ahead: *f.ahead,
+	}
+
+	disposition := in.run(ctx, f.Packet)
+	if errors.Is(disposition, errNeedsNetwork) {
+		c.barrier = true
+		c.alone = 1
 		return nil
-	case err != nil && !errors.As(err, &s):
+	}
+	if isLocalFailure(disposition) {
+		return disposition
+	}
+	if err := in.conclude(ctx, disposition); err != nil {
 		return err
 	}
-	if err := in.conclude(ctx, err); err != nil {
+
+	retried, err := tx.Retried(f.StreamID)
+	if err != nil {
 		return err
 	}
-	ce := &chunkEntry{in: in, fetched: e}
-	if ce.retried, err = tx.Retried(e.StreamID); err != nil {
-		return err
-	}
-	c.entries = append(c.entries, ce)
+	entry := &chunkEntry{in: in, fetched: f, retried: retried}
+	c.entries = append(c.entries, entry)
+
 	if in.changesPeer() {
 		c.cache.forget(in.packet.From)
 	}
-	ce.releasePart()
-	return c.prepareAnswer(tx, ce)
+	entry.releasePart()
+	return c.prepareAnswer(tx, entry)
 }
 
 // releasePart drops the decoded copies of a file's part, which step 11 does not need. They
 // are three times the size of the packet, and would stay until the page's receipts are sent.
 func (ce *chunkEntry) releasePart() {
-	if in := ce.in; in.content != nil && in.content.Type == filepart.PartType {
-		in.packet.Payload, in.plaintext, in.content = nil, nil, &packet.Content{Type: filepart.PartType}
-		in.ahead, *ce.ahead = ahead{}, ahead{}
+	in := ce.in
+	if in.content == nil || in.content.Type != filepart.PartType {
+		return
 	}
+
+	in.packet.Payload = nil
+	in.plaintext = nil
+	in.content = &packet.Content{Type: filepart.PartType}
+	in.ahead = ahead{}
+	*ce.ahead = ahead{}
 }
 
 // prepareAnswer prepares the receipt of step 11 in tx. A contact reply, or a receipt
 // that needs a refreshed descriptor, is left until after the commit.
-func (c *chunk) prepareAnswer(tx *store.Tx, ce *chunkEntry) error {
-	in := ce.in
+func (c *chunk) prepareAnswer(tx *store.Tx, entry *chunkEntry) error {
+	in := entry.in
 	if !in.result.Outcome.Final() {
 		c.barrier = true
 		return nil
 	}
 	if in.replyDue() {
-		ce.answer, c.barrier = true, true
+		c.answerAfterCommit(entry)
 		return nil
 	}
-	r := in.newReceipt()
-	if r == nil {
+
+	receipt := in.newReceipt()
+	if receipt == nil {
 		return nil
 	}
-	p, err := in.loadPeer(tx)
+	sender, err := in.loadPeer(tx)
 	if err != nil {
 		return err
 	}
-	if !p.Usable(in.now) {
-		ce.answer, c.barrier = true, true
+	if !sender.Usable(in.now) {
+		c.answerAfterCommit(entry)
 		return nil
 	}
-	switch err = c.n.prepareReceipt(tx, c.cache.of(p.ID), p, r); {
-	case isTransient(err):
+
+	err = c.n.prepareReceipt(tx, c.cache.of(sender.ID), sender, receipt)
+	if isTransient(err) {
 		return err
-	case err != nil: // there is no route: no receipt is sent
-		return noteUnsent(tx, p.ID, r.body.MessageID, err, in.now)
-	case r.renewal != nil:
+	}
+	if err != nil { // there is no route, so no receipt is sent
+		return noteUnsent(tx, sender.ID, receipt.body.MessageID, err, in.now)
+	}
+
+	if receipt.renewal != nil {
 		c.barrier = true // the renewal is recorded only after it is sent
 	}
-	ce.receipt = r
+	entry.receipt = receipt
 	return nil
+}
+
+// answerAfterCommit ends the chunk at an entry whose answer cannot be prepared in the transaction.
+func (c *chunk) answerAfterCommit(entry *chunkEntry) {
+	entry.answer = true
+	c.barrier = true
 }

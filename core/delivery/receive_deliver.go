@@ -21,13 +21,14 @@ func (in *incoming) deliver(tx *store.Tx) error {
 	if err := in.holdAdmission(tx); err != nil {
 		return err
 	}
-	if err := in.deduplicate(tx); err != nil { // 9
+	if err := in.deduplicate(tx); err != nil { // step 9
 		return err
 	}
+
 	if err := in.n.noteReturn(tx, in.packet.From, in.now); err != nil {
 		return err
 	}
-	if err := in.processContent(tx); err != nil { // 10
+	if err := in.processContent(tx); err != nil { // step 10
 		return err
 	}
 	return in.cache.seen.commit(in.seen(), in.now)
@@ -36,38 +37,49 @@ func (in *incoming) deliver(tx *store.Tx) error {
 // holdAdmission is 05#admission-recovery step 4. A valid permit in an authenticated
 // sender's recovery data is stored like a renewal.
 func (in *incoming) holdAdmission(tx *store.Tx) error {
-	if in.candidate || in.recovery != nil || in.content.Admission == nil {
+	authenticatedByPin := !in.candidate && in.recovery == nil
+	if !authenticatedByPin || in.content.Admission == nil {
 		return nil
 	}
-	permit, err := admission.VerifyPermit(in.content.Admission.Permit, in.state, in.packet.From, in.n.id.ACEID(), in.now)
+
+	from := in.packet.From
+	permit, err := admission.VerifyPermit(in.content.Admission.Permit, in.state, from, in.n.id.ACEID(), in.now)
 	if err != nil {
-		return nil
+		return nil // an invalid permit does not affect the message
 	}
-	return in.n.peers.HoldPermit(tx, in.packet.From, in.state, permit, in.now)
+	return in.n.peers.HoldPermit(tx, from, in.state, permit, in.now)
 }
 
-// deduplicate is step 9.
+// deduplicate is step 9. It stops a packet that was seen before, or is too old to tell.
 func (in *incoming) deduplicate(tx *store.Tx) error {
 	verdict, err := in.cache.seen.judge(in.seen())
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case verdict == VerdictBeyondHorizon:
+	}
+
+	switch verdict {
+	case VerdictBeyondHorizon:
 		return drop(fault.New(fault.ReplayHorizon, "packet.timestamp: at or below the horizon of the seen store"))
-	case verdict == VerdictDuplicate:
-		if in.accept, err = in.acceptedBefore(tx); err != nil {
+	case VerdictDuplicate:
+		in.accept, err = in.acceptedBefore(tx)
+		if err != nil {
 			return err
 		}
 		return &stop{Duplicate, errSeen}
-	case isCore(in.content.Type):
+	}
+	if isCore(in.content.Type) {
 		return nil
 	}
+
 	// The seen store may have evicted a message that the owner has deleted.
 	deleted, err := tx.WasDeleted(in.packet.From, in.packet.MessageID)
+	if err != nil {
+		return err
+	}
 	if deleted {
 		return &stop{Duplicate, errSeen}
 	}
-	return err
+	return nil
 }
 
 // acceptedBefore reports whether a duplicate is a contact request that was accepted but
@@ -84,7 +96,7 @@ func (in *incoming) acceptedBefore(tx *store.Tx) (bool, error) {
 // errSeen has no code, because a duplicate is not a failure.
 var errSeen = errors.New("seen before")
 
-// processContent is step 10.
+// processContent is step 10. It applies the content according to its type.
 func (in *incoming) processContent(tx *store.Tx) error {
 	switch in.content.Type {
 	case profile.ReceiptType:
@@ -94,6 +106,7 @@ func (in *incoming) processContent(tx *store.Tx) error {
 	case file.ID, fileoffer.ID, filepart.PartType, filepart.SyncType, filepart.CancelType:
 		return in.processTransfer(tx)
 	}
+
 	if err := in.checkAccess(tx); err != nil {
 		return err
 	}
@@ -110,29 +123,40 @@ func (in *incoming) processMessage(tx *store.Tx) error {
 	if err := in.checkRule(tx); err != nil {
 		return err
 	}
-	m := store.Message{
-		MessageID: in.packet.MessageID, Peer: in.packet.From, Type: in.content.Type, ThreadID: in.content.ThreadID,
-		Body: in.content.Body.Canonical(), SentAt: in.packet.Timestamp, ReceivedAt: in.now,
+
+	message := store.Message{
+		MessageID:  in.packet.MessageID,
+		Peer:       in.packet.From,
+		Type:       in.content.Type,
+		ThreadID:   in.content.ThreadID,
+		Body:       in.content.Body.Canonical(),
+		SentAt:     in.packet.Timestamp,
+		ReceivedAt: in.now,
 	}
-	if in.n.features.IsControl(m.Type) {
-		return in.processControl(tx, m)
+	if in.n.features.IsControl(message.Type) {
+		return in.processControl(tx, message)
 	}
-	if err := in.checkDiscarded(tx, m); err != nil {
+
+	if err := in.checkDiscarded(tx, message); err != nil {
 		return err
 	}
-	withheld, code, err := in.withholdsType(tx, in.content.Type)
-	switch {
-	case err != nil:
-		return err
-	case withheld:
-		err = in.withhold(tx, m, code)
-	default:
-		err = in.handOver(tx, m)
-	}
-	if err != nil {
+	if err := in.storeMessage(tx, message); err != nil {
 		return err
 	}
 	return in.commitRule(tx)
+}
+
+// storeMessage puts a message into the inbox, or into quarantine if the policy denies it.
+func (in *incoming) storeMessage(tx *store.Tx, message store.Message) error {
+	withheld, code, err := in.withholdsType(tx, message.Type)
+	if err != nil {
+		return err
+	}
+
+	if withheld {
+		return in.withhold(tx, message, code)
+	}
+	return in.handOver(tx, message)
 }
 
 // checkRepeated recognises a stored text that is retried for longer than the seen store
@@ -141,17 +165,25 @@ func (in *incoming) checkRepeated(tx *store.Tx) error {
 	if in.peerKey || in.content.Type != profile.TextType {
 		return nil
 	}
+
 	stored, err := in.isStored(tx)
+	if err != nil {
+		return err
+	}
 	if stored {
 		return &stop{Duplicate, errSeen}
 	}
-	return err
+	return nil
 }
 
 // isStored reports whether the message is in the inbox or in quarantine.
 func (in *incoming) isStored(tx *store.Tx) (bool, error) {
-	if has, err := tx.HasMessage(in.packet.From, in.packet.MessageID); err != nil || has {
-		return has, err
+	inInbox, err := tx.HasMessage(in.packet.From, in.packet.MessageID)
+	if err != nil {
+		return false, err
+	}
+	if inInbox {
+		return true, nil
 	}
 	return tx.HasWithheld(in.packet.From, in.packet.MessageID)
 }
@@ -170,13 +202,17 @@ func (in *incoming) handOver(tx *store.Tx, m store.Message) error {
 
 // receiptTarget returns the outbox entry that a receipt answers, or a zero entry. It
 // also reports whether the same receipt was already applied.
-func (in *incoming) receiptTarget(tx *store.Tx) (e store.OutboxEntry, applied bool, err error) {
-	e, ok, err := tx.Outbox(in.receipt.MessageID)
-	if err != nil || !ok || e.Peer != in.packet.From {
+func (in *incoming) receiptTarget(tx *store.Tx) (entry store.OutboxEntry, applied bool, err error) {
+	entry, found, err := tx.Outbox(in.receipt.MessageID)
+	if err != nil {
 		return store.OutboxEntry{}, false, err
 	}
-	applied, err = tx.ReceiptApplied(e.MessageID, in.receipt.Outcome, in.receipt.Prekey)
-	return e, applied, err
+	if !found || entry.Peer != in.packet.From {
+		return store.OutboxEntry{}, false, nil
+	}
+
+	applied, err = tx.ReceiptApplied(entry.MessageID, in.receipt.Outcome, in.receipt.Prekey)
+	return entry, applied, err
 }
 
 // processReceipt stores a renewed permit and applies the receipt to its message
@@ -187,52 +223,75 @@ func (in *incoming) processReceipt(tx *store.Tx) error {
 			return err
 		}
 	}
-	e, applied, err := in.receiptTarget(tx)
-	switch {
-	case err != nil || applied:
+
+	entry, applied, err := in.receiptTarget(tx)
+	if err != nil || applied {
 		return err
-	case e.MessageID == "":
-		return in.processFlightReceipt(tx)
-	case isIncomplete(e, in.receipt):
-		return in.processIncomplete(tx, e)
-	case isOfferAnswer(tx, e, in.receipt):
-		return in.processOfferAnswer(tx, e)
 	}
-	effect := applyReceipt(&e, in.receipt, in.current, in.now)
+
+	switch {
+	case entry.MessageID == "": // the receipt may answer a part of a file
+		return in.processFlightReceipt(tx)
+	case isIncomplete(entry, in.receipt):
+		return in.processIncomplete(tx, entry)
+	case isOfferAnswer(tx, entry, in.receipt):
+		return in.processOfferAnswer(tx, entry)
+	}
+	return in.processMessageReceipt(tx, entry)
+}
+
+// processMessageReceipt applies a receipt to its outbox entry, and stores the effects.
+func (in *incoming) processMessageReceipt(tx *store.Tx, entry store.OutboxEntry) error {
+	effect := applyReceipt(&entry, in.receipt, in.current, in.now)
 	if !effect.applied {
-		return in.noteContradiction(tx, e)
+		return in.noteContradiction(tx, entry)
 	}
 	if effect.dropHeld {
-		if _, err := peers.DropHeldPrekey(tx, e.Peer, in.receipt.Prekey); err != nil {
+		if _, err := peers.DropHeldPrekey(tx, entry.Peer, in.receipt.Prekey); err != nil {
 			return err
 		}
 	}
-	if e.State == store.Pending {
-		missed := store.Audit{At: in.now, Event: audit.ReceiptUnknownPrekey, Code: in.receipt.Code, Peer: e.Peer, MessageID: e.MessageID}
-		if err := tx.AddAudit(missed); err != nil {
-			return err
-		}
-	} else if e.Control {
-		in.n.features.WantTurn()
-	} else {
-		in.result.Receipt = &ReceiptEvent{From: in.packet.From, Body: in.receipt, At: in.now, Entry: e}
-	}
-	if err := tx.SetReceiptApplied(e.MessageID, in.receipt.Outcome, in.receipt.Prekey); err != nil {
+
+	if err := in.reportReceipt(tx, entry); err != nil {
 		return err
 	}
+	if err := tx.SetReceiptApplied(entry.MessageID, in.receipt.Outcome, in.receipt.Prekey); err != nil {
+		return err
+	}
+
 	if effect.commit {
-		if err := in.n.commitSent(tx, e, in.now); err != nil {
+		if err := in.n.commitSent(tx, entry, in.now); err != nil {
 			return err
 		}
-		in.n.markIfLate(&e, in.packet.Timestamp)
+		in.n.markIfLate(&entry, in.packet.Timestamp)
 	}
-	if err := tx.SaveOutbox(e); err != nil {
+	if err := tx.SaveOutbox(entry); err != nil {
 		return err
 	}
-	if err := in.noteUndecrypted(tx, e); err != nil {
+
+	if err := in.noteUndecrypted(tx, entry); err != nil {
 		return err
 	}
-	return in.n.retractLate(tx, e, in.now)
+	return in.n.retractLate(tx, entry, in.now)
+}
+
+// reportReceipt reports an applied receipt to the audit log, the features or the caller.
+func (in *incoming) reportReceipt(tx *store.Tx, entry store.OutboxEntry) error {
+	switch {
+	case entry.State == store.Pending: // the peer lacked the prekey, so the message will be retried
+		return tx.AddAudit(store.Audit{
+			At:        in.now,
+			Event:     audit.ReceiptUnknownPrekey,
+			Code:      in.receipt.Code,
+			Peer:      entry.Peer,
+			MessageID: entry.MessageID,
+		})
+	case entry.Control:
+		in.n.features.WantTurn()
+	default:
+		in.result.Receipt = &ReceiptEvent{From: in.packet.From, Body: in.receipt, At: in.now, Entry: entry}
+	}
+	return nil
 }
 
 // noteContradiction logs a "delivered" receipt for a message that the peer had
@@ -240,22 +299,28 @@ func (in *incoming) processReceipt(tx *store.Tx) error {
 // may accept a retry that was in flight. The first receipt stands here
 // (06#outbox-sender). The two sides of a thread then disagree, and only their owners
 // can fix that.
-func (in *incoming) noteContradiction(tx *store.Tx, e store.OutboxEntry) error {
-	if e.State != store.Rejected || e.RemoteCode == "" || in.receipt.Outcome != OutcomeDelivered {
+func (in *incoming) noteContradiction(tx *store.Tx, entry store.OutboxEntry) error {
+	rejectedByPeer := entry.State == store.Rejected && entry.RemoteCode != ""
+	if !rejectedByPeer || in.receipt.Outcome != OutcomeDelivered {
 		return nil
 	}
-	return noteMessage(tx, audit.MessageContradicted, e.Peer, e.MessageID, in.now)
+	return noteMessage(tx, audit.MessageContradicted, entry.Peer, entry.MessageID, in.now)
 }
 
-// noteUndecrypted records a message that a receipt has just settled, if it is to be sent again.
-func (in *incoming) noteUndecrypted(tx *store.Tx, e store.OutboxEntry) error {
-	if !in.n.mayResend(e) {
+// noteUndecrypted records a message that the peer could not decrypt, if it may be sent again.
+func (in *incoming) noteUndecrypted(tx *store.Tx, entry store.OutboxEntry) error {
+	if !in.n.mayResend(entry) {
 		return nil
 	}
-	p, err := in.n.peers.Load(tx, e.Peer, in.now)
-	if err != nil || p.Agent == nil {
+
+	peer, err := in.n.peers.Load(tx, entry.Peer, in.now)
+	if err != nil {
 		return err
 	}
-	in.n.resendChecks.Add(e.Peer, in.now) // the receipt has caused a lookup
-	return tx.AddUndecrypted(e.MessageID, p.Agent.IssuedAt, maxResends)
+	if peer.Agent == nil {
+		return nil
+	}
+
+	in.n.resendChecks.Add(entry.Peer, in.now) // the receipt has caused a lookup
+	return tx.AddUndecrypted(entry.MessageID, peer.Agent.IssuedAt, maxResends)
 }

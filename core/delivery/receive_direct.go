@@ -25,38 +25,54 @@ type DirectResult struct {
 // Unless that way is a direct link, a copy goes to the sender's relays in the background.
 // The caller must call wait, which returns when the background requests have ended. It
 // cancels them when its context is done.
-func (n *Node) ReceiveDirectAll(ctx context.Context, packets []wire.Value, clock func() int64) (results []DirectResult, wait func(context.Context)) {
+func (n *Node) ReceiveDirectAll(
+	ctx context.Context, packets []wire.Value, clock func() int64,
+) (results []DirectResult, wait func(context.Context)) {
 	jobs := n.startDispatcher(ctx, clock)
 	jobs.budget = n.waitLimit
+
 	due := make([]fetched, len(packets))
 	for i, p := range packets {
 		due[i].Packet = p
 	}
+
 	for len(due) > 0 {
 		c := n.processChunk(ctx, due[:min(chunkSize, len(due))], clock, jobs)
-		onAllCores(n, c.entries, func(ce *chunkEntry) {
-			if ce.receipt != nil {
-				n.sealReceipt(ctx, ce.receipt)
+		onAllCores(n, c.entries, func(entry *chunkEntry) {
+			if entry.receipt != nil {
+				n.sealReceipt(ctx, entry.receipt)
 			}
 		})
-		for _, ce := range c.entries {
-			results = append(results, ce.answerDirect(ctx))
+		for _, entry := range c.entries {
+			results = append(results, entry.answerDirect(ctx))
 		}
 		due = due[len(c.entries):]
+
 		for _, f := range due[:c.alone] {
 			in := &incoming{n: n, now: clock(), jobs: jobs}
-			failure := in.run(ctx, f.Packet)
-			_ = in.conclude(ctx, failure) // it fails to audit, or because the caller is stopping
-			r := (&chunkEntry{in: in, answer: true}).answerDirect(ctx)
-			r.NoRoom = r.NoRoom || store.IsUnwritable(failure)
-			results = append(results, r)
+			results = append(results, in.receiveDirectAlone(ctx, f.Packet))
 		}
 		due = due[c.alone:]
 	}
-	return results, func(ctx context.Context) {
+
+	wait = func(ctx context.Context) {
 		defer jobs.stop()
 		jobs.drain(ctx)
 	}
+	return results, wait
+}
+
+// receiveDirectAlone processes and answers a packet from the mesh in its own transactions.
+func (in *incoming) receiveDirectAlone(ctx context.Context, raw wire.Value) DirectResult {
+	disposition := in.run(ctx, raw)
+	_ = in.conclude(ctx, disposition) // only the audit log can fail, unless the caller is stopping
+
+	entry := &chunkEntry{in: in, answer: true}
+	result := entry.answerDirect(ctx)
+	if store.IsUnwritable(disposition) {
+		result.NoRoom = true
+	}
+	return result
 }
 
 // answerDirect runs step 11 of 06#receive-pipeline. After a failure, the sender's next
@@ -65,19 +81,22 @@ func (ce *chunkEntry) answerDirect(ctx context.Context) DirectResult {
 	in := ce.in
 	in.searchForRecovery(ctx)
 
-	switch r := in.newReceipt(); {
+	unprepared := in.newReceipt()
+	needsReceipt := ce.answer && unprepared != nil
+	switch {
 	case in.replyDue():
 		_ = in.replyAccepted(ctx) // upkeep repeats a failed reply
 	case ce.receipt != nil:
 		in.returnReceipt(ctx, ce.receipt)
-	case !ce.answer || r == nil:
-	case in.sender.Usable(in.now):
-		in.returnReceipt(ctx, r)
-	default: // the receipt needs a lookup
+	case needsReceipt && in.sender.Usable(in.now):
+		in.returnReceipt(ctx, unprepared)
+	case needsReceipt: // the sender must be looked up first
 		in.submitReceipt(ctx)
 	}
+
 	return DirectResult{
-		Result: in.result, NoRoom: in.result.Outcome == Hold,
+		Result: in.result,
+		NoRoom: in.result.Outcome == Hold,
 		Permit: in.contact != nil && in.permit != nil && in.result.Outcome == Delivered,
 	}
 }
@@ -89,14 +108,19 @@ func (in *incoming) returnReceipt(ctx context.Context, r *outgoingReceipt) {
 	if r.Done {
 		return
 	}
-	if n.links.send(ctx, []*packet.Packet{r.Packet}) == 1 {
-		_ = n.peers.CommitIssued(ctx, r.to.ID, r.renewal, r.now) // the next receipt renews the permit again
+
+	sentOverLink := n.links.send(ctx, []*packet.Packet{r.Packet})
+	if sentOverLink == 1 {
+		// If this fails, the next receipt renews the permit again.
+		_ = n.peers.CommitIssued(ctx, r.to.ID, r.renewal, r.now)
 		return
 	}
+
+	// Without a direct link, both the neighbours and the sender's relays get the receipt.
 	if r.Offer != nil {
 		r.Offer(ctx)
+		r.Offer = nil
 	}
-	r.Offer = nil
 	in.jobs.submit(ctx, receiptKey(r.to.ID), func(ctx context.Context) error {
 		n.sendReceipts(ctx, r)
 		return receiptFailure(ctx, r.Err)
@@ -112,17 +136,22 @@ func (in *incoming) returnReceipt(ctx context.Context, r *outgoingReceipt) {
 //
 // The caller runs step 11 by calling answer, which may wait for relays. answer makes
 // one attempt and does nothing if no receipt is due. It is nil only with an error.
-func (n *Node) ReceiveDirect(ctx context.Context, p wire.Value, now int64) (r Result, answer func(context.Context), err error) {
+func (n *Node) ReceiveDirect(
+	ctx context.Context, p wire.Value, now int64,
+) (r Result, answer func(context.Context), err error) {
 	in := &incoming{n: n, now: now, jobs: n.newDispatcher()}
-	if err := in.conclude(ctx, in.run(ctx, p)); err != nil {
+	disposition := in.run(ctx, p)
+	if err := in.conclude(ctx, disposition); err != nil {
 		return in.result, nil, err
 	}
+
 	// After a failure, the sender's next copy is a duplicate and gets a new receipt.
-	return in.result, func(ctx context.Context) {
+	answer = func(ctx context.Context) {
 		if in.replyDue() {
 			_ = in.replyAccepted(ctx)
 		} else {
-			in.submitReceipt(ctx) // waits for it
+			in.submitReceipt(ctx) // this dispatcher waits for the job
 		}
-	}, nil
+	}
+	return in.result, answer, nil
 }

@@ -1,6 +1,8 @@
 package delivery
 
 import (
+	"errors"
+
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 )
@@ -66,3 +68,10 @@ func drop(cause error) error   { return &stop{Dropped, cause} }
 func reject(cause error) error { return &stop{Rejected, cause} }
 func retry(cause error) error  { return &stop{Retry, cause} }
 func hold(cause error) error   { return &stop{Hold, cause} }
+
+// isLocalFailure reports whether a step has failed without a disposition for the packet, as it
+// does when the store fails.
+func isLocalFailure(err error) bool {
+	_, isDisposition := errors.AsType[*stop](err)
+	return err != nil && !isDisposition
+}

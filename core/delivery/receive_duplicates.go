@@ -38,11 +38,12 @@ func (s SeenStore) Start(tx *store.Tx, now int64) error {
 	if err != nil || started {
 		return err
 	}
-	history, err := tx.HasHistory()
+
+	hasHistory, err := tx.HasHistory()
 	if err != nil {
 		return err
 	}
-	if history {
+	if hasHistory {
 		return fault.New(fault.StorageFailed, "the store has delivered messages but no replay horizon")
 	}
 	return tx.SetSeenHorizon(seenFloor(now) - 1)
@@ -67,68 +68,82 @@ type seenTx struct {
 	folded bool // sender horizons were folded, and none has changed since
 }
 
+// in returns the seen store within tx.
 func (s SeenStore) in(tx *store.Tx) *seenTx { return &seenTx{SeenStore: s, tx: tx} }
 
 // read loads the state for a sender, unless it is cached.
-func (s *seenTx) read(peer string) (err error) {
+func (s *seenTx) read(peer string) error {
 	if s.peer == peer {
 		return nil
 	}
+
 	s.peer = ""
-	if s.state, err = s.tx.SeenState(peer); err != nil {
+	state, err := s.tx.SeenState(peer)
+	if err != nil {
 		return err
 	}
-	if !s.state.Started {
+	if !state.Started {
 		return errNotStarted
 	}
+
+	s.state = state
 	s.peer = peer
 	return nil
 }
 
-func (s *seenTx) judge(e store.Seen) (Verdict, error) {
-	seen, err := s.tx.HasSeen(e.Peer, e.MessageID)
+// judge implements [SeenStore.Judge].
+func (s *seenTx) judge(entry store.Seen) (Verdict, error) {
+	seen, err := s.tx.HasSeen(entry.Peer, entry.MessageID)
 	if err != nil {
 		return "", err
 	}
 	if seen {
 		return VerdictDuplicate, nil
 	}
-	if err := s.read(e.Peer); err != nil {
+
+	if err := s.read(entry.Peer); err != nil {
 		return "", err
 	}
-	if e.Timestamp <= s.state.Horizon || s.state.HasSenderHorizon && e.Timestamp <= s.state.SenderHorizon {
+	beyondHorizon := entry.Timestamp <= s.state.Horizon
+	beyondSenderHorizon := s.state.HasSenderHorizon && entry.Timestamp <= s.state.SenderHorizon
+	if beyondHorizon || beyondSenderHorizon {
 		return VerdictBeyondHorizon, nil
 	}
 	return VerdictNew, nil
 }
 
-func (s *seenTx) commit(e store.Seen, now int64) error {
-	if err := s.read(e.Peer); err != nil {
+// commit implements [SeenStore.Commit].
+func (s *seenTx) commit(entry store.Seen, now int64) error {
+	if err := s.read(entry.Peer); err != nil {
 		return err
 	}
-	if err := s.tx.AddSeen(e, &s.state); err != nil {
+	if err := s.tx.AddSeen(entry, &s.state); err != nil {
 		s.peer = ""
 		return err
 	}
-	if s.within(now) {
+	if s.withinBounds(now) {
 		return nil
 	}
+
 	s.peer = "" // applying the bounds invalidates the cached state
-	if err := s.bound(e.Peer, now); err != nil {
+	if err := s.applyBounds(entry.Peer, now); err != nil {
 		return err
 	}
 	s.folded = true
 	return nil
 }
 
-// within reports whether all bounds hold, so that applying them changes nothing.
-func (s *seenTx) within(now int64) bool {
-	return s.state.Earliest >= seenFloor(now) && s.state.OfSender <= s.quota() && s.state.Entries <= s.Capacity &&
-		(s.folded || !s.state.SenderHorizons)
+// withinBounds reports whether all bounds hold, so that applying them changes nothing.
+func (s *seenTx) withinBounds(now int64) bool {
+	aboveFloor := s.state.Earliest >= seenFloor(now)
+	withinQuota := s.state.OfSender <= s.quota()
+	withinCapacity := s.state.Entries <= s.Capacity
+	nothingToFold := s.folded || !s.state.SenderHorizons
+	return aboveFloor && withinQuota && withinCapacity && nothingToFold
 }
 
-// bound applies the bounds in their order.
-func (s *seenTx) bound(peer string, now int64) error {
+// applyBounds applies the bounds in their order.
+func (s *seenTx) applyBounds(peer string, now int64) error {
 	if err := s.applyFloor(s.tx, now); err != nil {
 		return err
 	}
@@ -147,45 +162,54 @@ func (s SeenStore) quota() int64 { return max(1, s.Capacity/senderShare) }
 // applyFloor is step 1, Floor. It removes the entries below F and raises H to the
 // latest of them.
 func (s SeenStore) applyFloor(tx *store.Tx, now int64) error {
-	last, ok, err := tx.LatestSeenBefore(seenFloor(now))
-	if err != nil || !ok {
+	latest, found, err := tx.LatestSeenBefore(seenFloor(now))
+	if err != nil || !found {
 		return err
 	}
-	if err := tx.DeleteSeen(last); err != nil {
+
+	if err := tx.DeleteSeen(latest); err != nil {
 		return err
 	}
-	return raiseHorizon(tx, last)
+	return raiseHorizon(tx, latest)
 }
 
-// applyQuota is step 2, Sender quota.
+// applyQuota is step 2, Sender quota. It evicts a sender's oldest entries until at most Q remain.
 func (s SeenStore) applyQuota(tx *store.Tx, peer string) error {
 	for {
-		n, err := tx.SeenCountOf(peer)
-		if err != nil || n <= s.quota() {
-			return err
-		}
-		smallest, _, err := tx.SmallestSeenOf(peer)
+		count, err := tx.SeenCountOf(peer)
 		if err != nil {
 			return err
 		}
-		if err := evict(tx, smallest); err != nil {
+		if count <= s.quota() {
+			return nil
+		}
+
+		oldest, _, err := tx.SmallestSeenOf(peer)
+		if err != nil {
+			return err
+		}
+		if err := evict(tx, oldest); err != nil {
 			return err
 		}
 	}
 }
 
-// applyCapacity is step 3, Capacity.
+// applyCapacity is step 3, Capacity. It evicts the oldest entries until at most C remain.
 func (s SeenStore) applyCapacity(tx *store.Tx) error {
 	for {
-		n, err := tx.SeenCount()
-		if err != nil || n <= s.Capacity {
-			return err
-		}
-		smallest, _, err := tx.SmallestSeen()
+		count, err := tx.SeenCount()
 		if err != nil {
 			return err
 		}
-		if err := evict(tx, smallest); err != nil {
+		if count <= s.Capacity {
+			return nil
+		}
+
+		oldest, _, err := tx.SmallestSeen()
+		if err != nil {
+			return err
+		}
+		if err := evict(tx, oldest); err != nil {
 			return err
 		}
 	}
@@ -193,56 +217,67 @@ func (s SeenStore) applyCapacity(tx *store.Tx) error {
 
 // evict raises the sender's horizon to an entry's timestamp, and removes the sender's
 // entries at or below that horizon.
-func evict(tx *store.Tx, e store.Seen) error {
-	h, err := tx.RaiseSenderHorizon(e.Peer, e.Timestamp)
+func evict(tx *store.Tx, entry store.Seen) error {
+	senderHorizon, err := tx.RaiseSenderHorizon(entry.Peer, entry.Timestamp)
 	if err != nil {
 		return err
 	}
-	return tx.DeleteSeenOf(e.Peer, h)
+	return tx.DeleteSeenOf(entry.Peer, senderHorizon)
 }
 
-// foldSenderHorizons is step 4, Sender horizons.
+// foldSenderHorizons is step 4, Sender horizons. It deletes the sender horizons that H covers.
+// If more than C remain, it raises H until at most C/2 do.
 func (s SeenStore) foldSenderHorizons(tx *store.Tx) error {
-	h, err := horizon(tx)
+	current, err := horizon(tx)
 	if err != nil {
 		return err
 	}
-	if err := tx.DeleteSenderHorizons(h); err != nil {
+	if err := tx.DeleteSenderHorizons(current); err != nil {
 		return err
 	}
+
 	count, err := tx.CountSenderHorizons()
-	if err != nil || count <= s.Capacity {
-		return err
-	}
-	first, err := tx.SenderHorizons(count - s.Capacity/2)
 	if err != nil {
 		return err
 	}
-	folded := max(h, first[len(first)-1].Horizon)
-	if err := tx.SetSeenHorizon(folded); err != nil {
+	if count <= s.Capacity {
+		return nil
+	}
+
+	lowest, err := tx.SenderHorizons(count - s.Capacity/2)
+	if err != nil {
 		return err
 	}
-	if err := tx.DeleteSeen(folded); err != nil {
+	raised := max(current, lowest[len(lowest)-1].Horizon)
+
+	if err := tx.SetSeenHorizon(raised); err != nil {
 		return err
 	}
-	return tx.DeleteSenderHorizons(folded)
+	if err := tx.DeleteSeen(raised); err != nil {
+		return err
+	}
+	return tx.DeleteSenderHorizons(raised)
 }
 
-func raiseHorizon(tx *store.Tx, t int64) error {
-	h, err := horizon(tx)
+// raiseHorizon sets H to timestamp, unless H is already later.
+func raiseHorizon(tx *store.Tx, timestamp int64) error {
+	current, err := horizon(tx)
 	if err != nil {
 		return err
 	}
-	return tx.SetSeenHorizon(max(h, t))
+	return tx.SetSeenHorizon(max(current, timestamp))
 }
 
 // horizon returns H of a store that was started.
 func horizon(tx *store.Tx) (int64, error) {
-	h, ok, err := tx.SeenHorizon()
-	if err == nil && !ok {
-		err = errNotStarted
+	current, started, err := tx.SeenHorizon()
+	if err != nil {
+		return 0, err
 	}
-	return h, err
+	if !started {
+		return 0, errNotStarted
+	}
+	return current, nil
 }
 
 var errNotStarted = fault.New(fault.StorageFailed, "the seen store was not started")

@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/core/policy"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
@@ -16,16 +15,18 @@ func (n *Node) addMessage(tx *store.Tx, m store.Message, body wire.Value, now in
 	return n.features.Receive(tx, featureMessage(m, body), now, func() error { return tx.AddMessage(m) })
 }
 
-// refuseMessage is refusal for the error of addMessage. It also deletes the parts of a
-// rejected file.
+// refuseMessage turns a feature's error about a message into a disposition, as [refusal]
+// does. It also deletes the parts of a rejected file.
 func (in *incoming) refuseMessage(tx *store.Tx, m store.Message, cause error) error {
-	judged := refusal(cause)
-	if _, rejected := errors.AsType[*stop](judged); rejected && m.Type == file.ID {
+	disposition := refusal(cause)
+
+	_, rejected := errors.AsType[*stop](disposition)
+	if rejected && m.Type == file.ID {
 		if _, err := CancelIncomingFile(tx, m.Peer, m.MessageID); err != nil {
 			return err
 		}
 	}
-	return judged
+	return disposition
 }
 
 // checkDiscarded treats a message that a feature discards like the retry of a deleted one. A
@@ -44,22 +45,11 @@ func (in *incoming) checkDiscarded(tx *store.Tx, m store.Message) error {
 // processControl is step 10 for a feature's control message.
 func (in *incoming) processControl(tx *store.Tx, m store.Message) error {
 	clear(in.cache.peers) // the feature may change any contact
-	control := featureMessage(m, in.content.Body)
-	control.Withholds = func(carried feature.Message) (bool, error) { return in.n.withholdsCarried(tx, carried) }
-	return refusal(in.n.features.Control(tx, control, in.now))
-}
 
-// withholdsCarried implements feature.Message.Withholds. A rule that cannot be applied withholds.
-func (n *Node) withholdsCarried(tx *store.Tx, m feature.Message) (bool, error) {
-	names := n.names(tx, m)
-	decision, err := n.policy().Decide(policy.In, m.Peer, m.Type, names)
-	if errors.Is(err, fault.InvalidArgument) {
-		return true, nil
+	control := featureMessage(m, in.content.Body)
+	control.Withholds = func(carried feature.Message) (bool, error) {
+		withheld, _, err := in.n.withholdsMessage(tx, carried)
+		return withheld, err
 	}
-	if second := n.second.Load(); second != nil && err == nil && decision.Do != policy.Deny {
-		if decision, err = (*second)().Decide(policy.In, m.Peer, m.Type, names); errors.Is(err, fault.InvalidArgument) {
-			return false, nil // such a policy will not be put in force
-		}
-	}
-	return decision.Do == policy.Deny, err
+	return refusal(in.n.features.Control(tx, control, in.now))
 }

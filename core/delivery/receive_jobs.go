@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"sync"
@@ -59,6 +58,14 @@ func (j *job) finished() bool {
 	}
 }
 
+// jobGroup is a list of jobs that may share requests.
+type jobGroup struct {
+	queue    string
+	capacity func() int                    // how many jobs one request can carry
+	run      func(context.Context, []*job) // must complete at least one of the jobs
+	waiting  []*job                        // not yet taken by a turn; guarded by dispatcher.mu
+}
+
 // dispatcher runs the jobs of one Reading. Only the reader's goroutine calls it.
 type dispatcher struct {
 	sender    *sender.Sender
@@ -84,16 +91,25 @@ type pause struct {
 	until time.Time
 }
 
+// newDispatcher returns a dispatcher that finishes each job before submit returns.
 func (n *Node) newDispatcher() *dispatcher {
-	width := maxConcurrentReceipts
-	if n.sequential {
-		width = 1
+	config := sender.Config{
+		Clock: func() int64 { return time.Now().Unix() },
+		Slots: maxConcurrentJobs,
+		Width: maxConcurrentReceipts,
 	}
+	if n.sequential {
+		config.Width = 1
+	}
+
 	return &dispatcher{
 		// The reader has its own sender, so that a backlog of messages cannot delay receiving.
-		sender:  sender.New(sender.Config{Clock: func() int64 { return time.Now().Unix() }, Slots: maxConcurrentJobs, Width: width}),
-		cancel:  func() {},
-		overdue: map[string]*job{}, unpinned: map[string]int64{}, paused: map[string]pause{}, repinned: map[string]bool{},
+		sender:   sender.New(config),
+		cancel:   func() {},
+		overdue:  map[string]*job{},
+		unpinned: map[string]int64{},
+		paused:   map[string]pause{},
+		repinned: map[string]bool{},
 	}
 }
 
@@ -102,51 +118,34 @@ func (n *Node) newDispatcher() *dispatcher {
 func (n *Node) startDispatcher(ctx context.Context, clock func() int64) *dispatcher {
 	d := n.newDispatcher()
 	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	d.waitLimit, d.clock = n.waitLimit, clock
+	d.waitLimit = n.waitLimit
+	d.clock = clock
 	return d
 }
 
 // submit queues a job behind the others with its key.
 func (d *dispatcher) submit(ctx context.Context, key string, run func(context.Context) error) *job {
 	j := newJob(key, nil)
-	d.submitAll(ctx, key, []*job{j}, func() int { return 1 }, func(ctx context.Context, _ []*job) { d.complete(ctx, j, run(ctx)) })
+	d.submitAll(ctx, &jobGroup{
+		queue:    key,
+		capacity: func() int { return 1 },
+		run:      func(ctx context.Context, _ []*job) { d.complete(ctx, j, run(ctx)) },
+		waiting:  []*job{j},
+	})
 	return j
 }
 
-// submitAll queues jobs that may share requests. Each turn in the queue takes up to room
-// waiting jobs, and calls run with the unfinished ones until it has completed them all.
-func (d *dispatcher) submitAll(ctx context.Context, queue string, jobs []*job, room func() int, run func(context.Context, []*job)) {
-	waiting := jobs // guarded by mu
-	for range jobs {
-		ran := false
-		turn := sender.Job{Peer: queue, Run: func(ctx context.Context) (more bool, err error) {
-			most := max(1, room())
-			d.mu.Lock()
-			taken := waiting[:min(most, len(waiting))]
-			waiting, ran = waiting[len(taken):], true
-			d.mu.Unlock()
-			for due := d.runnable(ctx, taken); len(due) > 0; due = d.runnable(ctx, due) {
-				run(ctx, due)
-			}
-			for _, j := range taken {
-				err = cmp.Or(err, j.err)
-			}
-			return false, err
-		}}
-		turn.Report = func(r sender.Result) {
-			defer d.running.Done()
-			d.mu.Lock()
-			defer d.mu.Unlock()
-			if !ran && len(waiting) > 0 {
-				d.finish(waiting[0], r.Err)
-				waiting = waiting[1:]
-			}
-		}
+// submitAll queues one turn for each job of a group. A turn takes as many jobs as a request
+// can carry, so later turns may find none left.
+func (d *dispatcher) submitAll(ctx context.Context, group *jobGroup) {
+	for range len(group.waiting) {
+		turn := d.newTurn(group)
 		d.running.Add(1)
+
 		switch {
 		case d.ctx == nil:
 			_ = d.sender.Do(ctx, turn) // the errors are in the jobs
-		case d.sender.Load(queue) >= maxQueuedReceipts:
+		case d.sender.Load(group.queue) >= maxQueuedReceipts:
 			turn.Report(sender.Result{Err: errBacklog})
 		default:
 			d.sender.Start(d.ctx, turn)
@@ -154,17 +153,63 @@ func (d *dispatcher) submitAll(ctx context.Context, queue string, jobs []*job, r
 	}
 }
 
+// newTurn returns one turn of a group in the sender's queue. A turn that never runs fails one
+// waiting job, so every job is finished once all turns have ended.
+func (d *dispatcher) newTurn(group *jobGroup) sender.Job {
+	ran := false // guarded by mu
+
+	run := func(ctx context.Context) (more bool, err error) {
+		capacity := max(1, group.capacity())
+
+		d.mu.Lock()
+		taken := group.waiting[:min(capacity, len(group.waiting))]
+		group.waiting = group.waiting[len(taken):]
+		ran = true
+		d.mu.Unlock()
+
+		due := d.runnable(ctx, taken)
+		for len(due) > 0 {
+			group.run(ctx, due)
+			due = d.runnable(ctx, due)
+		}
+
+		for _, j := range taken {
+			if j.err != nil {
+				return false, j.err
+			}
+		}
+		return false, nil
+	}
+
+	report := func(result sender.Result) {
+		defer d.running.Done()
+		d.mu.Lock()
+		defer d.mu.Unlock()
+
+		if !ran && len(group.waiting) > 0 {
+			d.finish(group.waiting[0], result.Err)
+			group.waiting = group.waiting[1:]
+		}
+	}
+	return sender.Job{Peer: group.queue, Run: run, Report: report}
+}
+
 // runnable returns the unfinished jobs that may run, and finishes the others.
 func (d *dispatcher) runnable(ctx context.Context, jobs []*job) (due []*job) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	for _, j := range jobs {
-		switch p := d.paused[j.key]; {
-		case j.finished():
+		if j.finished() {
+			continue
+		}
+
+		paused := d.paused[j.key]
+		switch {
 		case ctx.Err() != nil:
 			d.finish(j, ctx.Err())
-		case time.Now().Before(p.until):
-			d.finish(j, p.err)
+		case time.Now().Before(paused.until):
+			d.finish(j, paused.err)
 		case time.Since(j.submitted) >= maxQueueWait:
 			d.finish(j, errBacklog)
 		default:
@@ -178,17 +223,24 @@ func (d *dispatcher) runnable(ctx context.Context, jobs []*job) (due []*job) {
 func (d *dispatcher) complete(ctx context.Context, j *job, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if IsRateLimit(err) {
-		d.paused[j.key] = pause{err, time.Now().Add(rateLimitPause)}
-	} else if isTransient(err) && ctx.Err() == nil {
-		d.paused[j.key] = pause{err, time.Now().Add(failPause)}
+
+	switch {
+	case IsRateLimit(err):
+		d.paused[j.key] = pause{err: err, until: time.Now().Add(rateLimitPause)}
+	case isTransient(err) && ctx.Err() == nil:
+		d.paused[j.key] = pause{err: err, until: time.Now().Add(failPause)}
 	}
 	d.finish(j, err)
 }
 
 // finish sets the result of a job. The caller holds mu.
 func (d *dispatcher) finish(j *job, err error) {
-	j.err, j.receipt, d.succeeded = err, nil, d.succeeded || j.late && err == nil
+	if j.late && err == nil {
+		d.succeeded = true
+	}
+
+	j.err = err
+	j.receipt = nil
 	close(j.done)
 }
 
@@ -196,23 +248,34 @@ func (d *dispatcher) finish(j *job, err error) {
 // It does not wait behind an overdue job.
 func (d *dispatcher) await(ctx context.Context, j *job) error {
 	if !j.finished() && !d.isOverdue(j.key) {
-		began := time.Now()
-		timer := time.NewTimer(max(d.budget, d.waitLimit/8-began.Sub(j.submitted)))
-		select {
-		case <-j.done:
-		case <-timer.C:
-		case <-ctx.Done():
-		}
-		timer.Stop()
-		d.budget -= time.Since(began)
+		d.waitWithinBudget(ctx, j)
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if j.finished() {
 		return j.err
 	}
-	j.late, d.overdue[j.key] = true, j
+
+	j.late = true
+	d.overdue[j.key] = j
 	return errPending
+}
+
+// waitWithinBudget waits for a job, and charges the time to the page's budget. Even without
+// a budget, a job gets an eighth of the wait limit, counted from its submission.
+func (d *dispatcher) waitWithinBudget(ctx context.Context, j *job) {
+	began := time.Now()
+	minimum := d.waitLimit/8 - began.Sub(j.submitted)
+	timer := time.NewTimer(max(d.budget, minimum))
+	defer timer.Stop()
+
+	select {
+	case <-j.done:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	d.budget -= time.Since(began)
 }
 
 // call submits a job and awaits it. Behind an overdue job it submits nothing, and
@@ -225,6 +288,7 @@ func (d *dispatcher) call(ctx context.Context, key string, run func(context.Cont
 	return j, d.await(ctx, j)
 }
 
+// isOverdue reports whether the reader has stopped waiting for an unfinished job with this key.
 func (d *dispatcher) isOverdue(key string) bool {
 	j := d.overdue[key]
 	return j != nil && !j.finished()
@@ -241,10 +305,13 @@ func (d *dispatcher) noteRepinned(sender string) {
 // repinned since the last call.
 func (d *dispatcher) sweep() (repinned map[string]bool) {
 	maps.DeleteFunc(d.overdue, func(_ string, j *job) bool { return j.finished() })
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.paused, func(_ string, p pause) bool { return !time.Now().Before(p.until) })
-	repinned, d.repinned = d.repinned, map[string]bool{}
+
+	repinned = d.repinned
+	d.repinned = map[string]bool{}
 	return repinned
 }
 
@@ -258,17 +325,22 @@ func (d *dispatcher) resume() {
 // drain waits for all jobs, and cancels them when ctx is done. It reports whether a
 // late job has succeeded since the last call.
 func (d *dispatcher) drain(ctx context.Context) (succeeded bool) {
-	defer context.AfterFunc(ctx, d.cancel)()
+	stopWatching := context.AfterFunc(ctx, d.cancel)
+	defer stopWatching()
 	d.running.Wait()
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	succeeded, d.succeeded = d.succeeded, false
+	succeeded = d.succeeded
+	d.succeeded = false
 	return succeeded
 }
 
-// stop is drain with a timeout of shutdownGrace. Later jobs fail.
+// stop waits for all jobs, and cancels them after shutdownGrace. Later jobs fail.
 func (d *dispatcher) stop() {
-	defer d.cancel()
-	defer time.AfterFunc(shutdownGrace, d.cancel).Stop()
+	timeout := time.AfterFunc(shutdownGrace, d.cancel)
 	d.running.Wait()
+
+	timeout.Stop()
+	d.cancel()
 }

@@ -46,24 +46,28 @@ type processed struct {
 func (b *batch) process(ctx context.Context, due []fetched) error {
 	n := b.r.n
 	b.ordered = n.sequential || len(due) <= maxOrderedReceipts
-	var committed []*chunkEntry
+
+	var unanswered []*chunkEntry
 	for len(due) > 0 && !b.ended {
 		c := n.processChunk(ctx, due[:min(chunkSize, len(due))], b.clock, b.r.jobs)
-		committed = append(committed, c.entries...)
-		if due = due[len(c.entries):]; !c.barrier && len(due) > 0 {
+		unanswered = append(unanswered, c.entries...)
+		due = due[len(c.entries):]
+		if !c.barrier && len(due) > 0 {
 			continue
 		}
-		answerErr := b.answerAll(ctx, committed)
+
+		answerErr := b.answerAll(ctx, unanswered)
 		reportErr := b.report(ctx)
 		if err := cmp.Or(answerErr, reportErr); err != nil {
 			return err
 		}
-		committed = nil
+		unanswered = nil
+
 		for _, f := range due[:c.alone] {
 			if b.ended {
 				break
 			}
-			if err := b.alone(ctx, f); err != nil {
+			if err := b.processAlone(ctx, f); err != nil {
 				return err
 			}
 		}
@@ -72,71 +76,86 @@ func (b *batch) process(ctx context.Context, due []fetched) error {
 	return nil
 }
 
-// answerAll starts step 11 for committed entries.
-func (b *batch) answerAll(ctx context.Context, entries []*chunkEntry) (err error) {
-	for i, ce := range entries {
-		if ce.receipt != nil && ce.job == nil {
+// answerAll starts step 11 for every committed entry, and returns the first error.
+func (b *batch) answerAll(ctx context.Context, entries []*chunkEntry) error {
+	var firstErr error
+	for i, entry := range entries {
+		if entry.hasUnqueuedReceipt() {
 			b.submitReceipts(ctx, entries[i:])
 		}
-		answerErr := b.answer(ctx, ce)
-		err = cmp.Or(err, answerErr)
+
+		err := b.answer(ctx, entry)
+		firstErr = cmp.Or(firstErr, err)
 	}
-	return err
+	return firstErr
 }
 
-// submitReceipts queues the prepared receipt of the first entry. Those for the same relays
-// join it if these are known to take batches. Otherwise each peer has its own queue.
+func (ce *chunkEntry) hasUnqueuedReceipt() bool { return ce.receipt != nil && ce.job == nil }
+
+// submitReceipts queues the prepared receipt of the first entry. If its relays are known to accept
+// batches, all receipts for those relays join it. Otherwise each peer has its own queue.
 func (b *batch) submitReceipts(ctx context.Context, entries []*chunkEntry) {
-	to := entries[0].receipt.to
-	queue := strings.Join(to.Agent.Relays, " ")
-	joins := func(other peers.Peer) bool { return slices.Equal(other.Agent.Relays, to.Agent.Relays) }
-	if !b.r.n.Batches(queue) {
-		queue, joins = receiptKey(to.ID), func(other peers.Peer) bool { return other.ID == to.ID && !b.ordered }
+	n := b.r.n
+	first := entries[0].receipt.to
+	relays := first.Agent.Relays
+
+	queue := strings.Join(relays, " ")
+	joins := func(other peers.Peer) bool { return slices.Equal(other.Agent.Relays, relays) }
+	if !n.Batches(queue) {
+		queue = receiptKey(first.ID)
+		joins = func(other peers.Peer) bool { return other.ID == first.ID && !b.ordered }
 	}
+
 	var jobs []*job
-	for i, ce := range entries {
-		if i == 0 || ce.receipt != nil && ce.job == nil && joins(ce.receipt.to) {
-			ce.job = newJob(receiptKey(ce.receipt.to.ID), ce.receipt)
-			jobs = append(jobs, ce.job)
+	for i, entry := range entries {
+		if i == 0 || (entry.hasUnqueuedReceipt() && joins(entry.receipt.to)) {
+			entry.job = newJob(receiptKey(entry.receipt.to.ID), entry.receipt)
+			jobs = append(jobs, entry.job)
 		}
 	}
-	b.r.n.submitReceipts(ctx, b.r.jobs, queue, to.Agent.Relays, jobs...)
-	if b.r.n.sequential { // the jobs may need several requests, which the next entry's must not overlap
+	n.submitReceipts(ctx, b.r.jobs, queue, relays, jobs...)
+
+	// The jobs may need several requests, which must not overlap with those of the next entry.
+	if n.sequential {
 		for _, j := range jobs {
 			_ = b.r.jobs.await(ctx, j) // awaitReceipt reports the result
 		}
 	}
 }
 
-// alone processes an entry in its own transactions.
-func (b *batch) alone(ctx context.Context, f fetched) error {
+// processAlone processes an entry in its own transactions.
+func (b *batch) processAlone(ctx context.Context, f fetched) error {
 	in := &incoming{n: b.r.n, now: b.clock(), jobs: b.r.jobs}
-	if err := in.conclude(ctx, in.run(ctx, f.Packet)); err != nil {
+	disposition := in.run(ctx, f.Packet)
+	if err := in.conclude(ctx, disposition); err != nil {
 		b.on(in.result) // report a stored message despite the error
 		return err
 	}
+
 	answerErr := b.answer(ctx, &chunkEntry{in: in, fetched: f, answer: true, retried: true})
 	reportErr := b.report(ctx)
 	return cmp.Or(answerErr, reportErr)
 }
 
 // answer starts step 11 for a committed entry. The entry stays unfinished on an error.
-func (b *batch) answer(ctx context.Context, ce *chunkEntry) (err error) {
-	ce.in.searchForRecovery(ctx)
+func (b *batch) answer(ctx context.Context, entry *chunkEntry) (err error) {
+	in := entry.in
+	in.searchForRecovery(ctx)
 
-	p := &processed{fetched: ce.fetched, now: ce.in.now, receipt: ce.job, retried: ce.retried}
+	p := &processed{fetched: entry.fetched, now: in.now, receipt: entry.job, retried: entry.retried}
 	switch {
-	case ce.in.replyDue() && ce.in.refusal != "":
-		err = ce.in.replyRefused(ctx)
-	case ce.in.replyDue():
-		err = ce.in.replyAccepted(ctx)
-	case ce.answer:
-		p.receipt = ce.in.submitReceipt(ctx)
+	case in.replyDue() && in.refusal != "":
+		err = in.replyRefused(ctx)
+	case in.replyDue():
+		err = in.replyAccepted(ctx)
+	case entry.answer:
+		p.receipt = in.submitReceipt(ctx)
 	}
-	p.result = ce.in.result
 	if err != nil {
-		p.slot = nil
+		p.slot = nil // the result is reported, but the window does not record it
 	}
+
+	p.result = in.result
 	if b.ordered {
 		b.awaitReceipt(ctx, p)
 	}
@@ -144,44 +163,56 @@ func (b *batch) answer(ctx context.Context, ce *chunkEntry) (err error) {
 	return err
 }
 
+// awaitReceipt waits for an entry's receipt, if it has one, and updates the entry's result.
 func (b *batch) awaitReceipt(ctx context.Context, p *processed) {
-	if j := p.receipt; j != nil {
-		p.result, p.receipt = p.result.withReceipt(j, b.r.jobs.await(ctx, j)), nil
+	if p.receipt == nil {
+		return
 	}
+
+	err := b.r.jobs.await(ctx, p.receipt)
+	p.result = p.result.withReceipt(p.receipt, err)
+	p.receipt = nil
 }
 
 // report waits for the receipts of the committed entries, counts their fetches in one
 // transaction, and reports their results. Committed results are reported even on an
 // error.
 func (b *batch) report(ctx context.Context) error {
-	list := b.unreported
+	entries := b.unreported
 	b.unreported = nil
+
 	var counted []*processed
-	for _, p := range list {
+	for _, p := range entries {
 		b.awaitReceipt(ctx, p)
-		if p.slot != nil && (p.retried || p.result.Outcome == Retry) && !p.result.early {
+
+		changesCount := p.retried || p.result.Outcome == Retry
+		if p.slot != nil && changesCount && !p.result.early {
 			counted = append(counted, p)
 		}
 	}
+
 	err := ctx.Err()
 	if err == nil && len(counted) > 0 {
 		err = b.r.n.countFetches(ctx, counted)
 	}
-	for _, p := range list {
+
+	for _, p := range entries {
 		if p.slot != nil {
 			p.slot.set(p.result)
 		}
-		b.ended = b.ended || p.result.blocksInbox()
+		if p.result.blocksInbox() {
+			b.ended = true
+		}
 		b.on(p.result)
 	}
 	return err
 }
 
 // countFetches calls countFetch for each entry. The results change only if it commits.
-func (n *Node) countFetches(ctx context.Context, list []*processed) error {
-	results := make([]Result, len(list))
+func (n *Node) countFetches(ctx context.Context, entries []*processed) error {
+	results := make([]Result, len(entries))
 	err := n.store.Update(ctx, func(tx *store.Tx) error {
-		for i, p := range list {
+		for i, p := range entries {
 			results[i] = p.result
 			if err := countFetch(tx, p.Entry, &results[i], p.now); err != nil {
 				return err
@@ -189,10 +220,12 @@ func (n *Node) countFetches(ctx context.Context, list []*processed) error {
 		}
 		return nil
 	})
-	for i, p := range list {
-		if err == nil {
-			p.result = results[i]
-		}
+	if err != nil {
+		return err
 	}
-	return err
+
+	for i, p := range entries {
+		p.result = results[i]
+	}
+	return nil
 }

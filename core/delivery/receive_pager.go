@@ -10,6 +10,7 @@ type pager struct {
 	acked chan error  // the result of the acknowledgement in flight, or nil
 }
 
+// prefetched is a page that is being fetched in advance.
 type prefetched struct {
 	since  string
 	cancel context.CancelFunc
@@ -34,24 +35,29 @@ func (p *pager) prefetch(ctx context.Context, since string, now int64) {
 // entries may have arrived meanwhile.
 func (p *pager) fetch(ctx context.Context, since string, now int64) ([]Entry, error) {
 	next := p.next
-	wanted := next != nil && next.since == since
-	if wanted {
-		<-next.done
+	if next == nil || next.since != since {
+		p.discard()
+		return p.net.Inbox(ctx, since, now)
 	}
+
+	<-next.done
 	p.discard()
-	if wanted && ctx.Err() == nil && (next.err != nil || len(next.entries) > 0) {
-		return next.entries, next.err
+
+	empty := next.err == nil && len(next.entries) == 0
+	if empty || ctx.Err() != nil {
+		return p.net.Inbox(ctx, since, now)
 	}
-	return p.net.Inbox(ctx, since, now)
+	return next.entries, next.err
 }
 
 // ack acknowledges entries, after the previous acknowledgement has ended. While the next
 // page is prefetched, it does so in the background.
 func (p *pager) ack(ctx context.Context, through string, now int64) error {
-	previous := p.awaitAck()
-	if p.next == nil || previous != nil {
-		return p.net.Ack(ctx, through, now) // it covers the entries of a failed one
+	previousErr := p.awaitAck()
+	if previousErr != nil || p.next == nil {
+		return p.net.Ack(ctx, through, now) // it also covers the entries of a failed one
 	}
+
 	acked := make(chan error, 1)
 	p.acked = acked
 	go func() { acked <- p.net.Ack(ctx, through, now) }()
@@ -59,18 +65,23 @@ func (p *pager) ack(ctx context.Context, through string, now int64) error {
 }
 
 // awaitAck returns the result of the acknowledgement in flight, if there is one.
-func (p *pager) awaitAck() (err error) {
-	if p.acked != nil {
-		err, p.acked = <-p.acked, nil
+func (p *pager) awaitAck() error {
+	if p.acked == nil {
+		return nil
 	}
+
+	err := <-p.acked
+	p.acked = nil
 	return err
 }
 
 // discard cancels a prefetch and waits for it to end.
 func (p *pager) discard() {
-	if next := p.next; next != nil {
-		next.cancel()
-		<-next.done
-		p.next = nil
+	if p.next == nil {
+		return
 	}
+
+	p.next.cancel()
+	<-p.next.done
+	p.next = nil
 }

@@ -20,35 +20,48 @@ func (in *incoming) refreshPin(ctx context.Context) (behind bool, err error) {
 	if !in.isBehind(in.sender.Pin) {
 		return false, nil
 	}
+
 	if in.tx != nil {
 		return false, errNeedsNetwork
 	}
 	if err := in.claimRefresh(ctx); err != nil {
 		return false, err
 	}
-	p, err := in.refreshed(ctx)
-	switch {
-	case isTransient(err):
+
+	sender, err := in.lookUpSender(ctx)
+	if isTransient(err) {
 		return false, in.awaitPin(err)
-	case err != nil:
+	}
+	if err != nil {
 		// The pin may have moved although no descriptor was usable.
 		return true, in.loadSender(ctx)
 	}
-	in.sender = p
-	return in.isBehind(p.Pin), nil
+
+	in.sender = sender
+	return in.isBehind(sender.Pin), nil
 }
 
-// refreshed looks up the sender and returns it with the new descriptor.
-func (in *incoming) refreshed(ctx context.Context) (peers.Peer, error) {
-	n, before, now := in.n, in.sender, in.now
-	jobs, seq := in.jobs, in.packet.Signature.Seq
+// lookUpSender returns the sender with a newly fetched descriptor.
+func (in *incoming) lookUpSender(ctx context.Context) (peers.Peer, error) {
+	// The job may continue in the background, so it uses copies of the fields.
+	directory := in.n.peers
+	jobs := in.jobs
+	before := in.sender
+	seq := in.packet.Signature.Seq
+	now := in.now
+
 	var after peers.Peer
 	_, err := jobs.call(ctx, "lookup "+before.ID, func(ctx context.Context) (err error) {
-		after, err = n.peers.RefreshTo(ctx, before, seq, now)
-		if err == nil && before.Pin != nil && after.Pin.LastHash() != before.Pin.LastHash() {
+		after, err = directory.RefreshTo(ctx, before, seq, now)
+		if err != nil {
+			return err
+		}
+
+		pinMoved := before.Pin != nil && after.Pin.LastHash() != before.Pin.LastHash()
+		if pinMoved {
 			jobs.noteRepinned(before.ID)
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return before, err
@@ -59,43 +72,51 @@ func (in *incoming) refreshed(ctx context.Context) (peers.Peer, error) {
 // isBehind reports whether the packet names a delegation newer than the pinned
 // one.
 func (in *incoming) isBehind(pin *kel.State) bool {
-	d := pin.Delegated()
-	return d == nil || in.packet.Signature.Seq > d.Seq
+	delegation := pin.Delegated()
+	return delegation == nil || in.packet.Signature.Seq > delegation.Seq
 }
 
 // claimRefresh allows one refresh per sender and PIN_REFRESH_INTERVAL_SECONDS.
 func (in *incoming) claimRefresh(ctx context.Context) error {
+	from := in.packet.From
 	return in.n.store.Update(ctx, func(tx *store.Tx) error {
-		at, ok, err := tx.PinRefreshed(in.packet.From)
+		refreshedAt, found, err := tx.PinRefreshed(from)
 		if err != nil {
 			return err
 		}
-		if since := in.now - at; ok && since >= 0 && since < wire.PinRefreshIntervalSeconds {
-			return in.awaitPin(fault.New(fault.FetchFailed, "the pin of %s was refreshed %d s ago", in.packet.From, since))
+
+		age := in.now - refreshedAt
+		tooSoon := found && age >= 0 && age < wire.PinRefreshIntervalSeconds
+		if tooSoon {
+			return in.awaitPin(fault.New(fault.FetchFailed, "the pin of %s was refreshed %d s ago", from, age))
 		}
-		return tx.SetPinRefreshed(in.packet.From, in.now)
+		return tx.SetPinRefreshed(from, in.now)
 	})
 }
 
 // awaitPin returns the retry of step 3. It records the waiting packet, so that
 // checkOrder can keep the sender's later packets behind it until the inbox is
 // refetched.
-func (in *incoming) awaitPin(why error) error {
-	from, seq := in.packet.From, in.packet.Signature.Seq
-	if lowest, ok := in.jobs.unpinned[from]; !ok || seq < lowest {
-		in.jobs.unpinned[from] = seq
+func (in *incoming) awaitPin(cause error) error {
+	seq := in.packet.Signature.Seq
+	lowest, waiting := in.jobs.unpinned[in.packet.From]
+	if !waiting || seq < lowest {
+		in.jobs.unpinned[in.packet.From] = seq
 	}
-	return retry(why)
+	return retry(cause)
 }
 
 // checkOrder defers a packet if an earlier packet from the same sender is waiting for a
 // pin that has now arrived. An earlier packet that the pin still cannot authenticate
 // defers nothing, because anyone could have forged it.
 func (in *incoming) checkOrder() error {
-	seq, waits := in.jobs.unpinned[in.packet.From]
-	if !waits || seq > in.sender.Pin.Delegated().Seq {
+	seq, waiting := in.jobs.unpinned[in.packet.From]
+	earlierIsReady := waiting && seq <= in.sender.Pin.Delegated().Seq
+	if !earlierIsReady {
 		return nil
 	}
+
 	in.result.early = true
-	return retry(fault.New(fault.FetchFailed, "an earlier packet from %s was waiting for its key event log and must be processed first", in.packet.From))
+	return retry(fault.New(fault.FetchFailed,
+		"an earlier packet from %s was waiting for its key event log and must be processed first", in.packet.From))
 }

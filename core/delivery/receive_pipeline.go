@@ -74,30 +74,35 @@ func (in *incoming) withNewCache(f func(*store.Tx) error) func(*store.Tx) error 
 }
 
 // run runs steps 1 to 3 of 06#receive-pipeline, and then the remaining steps for either
-// a pinned sender or a candidate.
+// a pinned sender or a candidate. It returns nil for a delivered packet, a [stop] for any
+// other disposition, or a local failure.
 func (in *incoming) run(ctx context.Context, raw wire.Value) error {
-	if err := in.decode(raw); err != nil { // 1
+	if err := in.decode(raw); err != nil { // step 1
 		return err
 	}
 	if err := in.loadSender(ctx); err != nil {
 		return err
 	}
-	switch d := in.decideSender(); { // 2
-	case d.Reason == access.Blocked:
-		return drop(d.Err())
-	case !d.Passes:
+
+	decision := in.decideSender() // step 2
+	if decision.Reason == access.Blocked {
+		return drop(decision.Err())
+	}
+	if !decision.Passes {
 		return in.receiveCandidate(ctx)
 	}
+
 	if err := in.followRecovery(ctx); err != nil {
 		return err
 	}
-	behind, err := in.refreshPin(ctx) // 3
+	behind, err := in.refreshPin(ctx) // step 3
 	if err != nil {
 		return err
 	}
 	if behind {
 		return in.receiveCandidate(ctx)
 	}
+
 	if err := in.checkOrder(); err != nil {
 		return err
 	}
@@ -107,23 +112,29 @@ func (in *incoming) run(ctx context.Context, raw wire.Value) error {
 // receivePinned runs steps 4 to 10 for a packet that the sender's pin can authenticate.
 func (in *incoming) receivePinned(ctx context.Context) error {
 	in.state = in.sender.Pin
-	if err := in.verifySignature(in.state); err != nil { // 4
+	if err := in.verifySignature(in.state); err != nil { // step 4
 		return err
 	}
-	if err := in.checkWindow(); err != nil { // 5
+	if err := in.checkWindow(); err != nil { // step 5
 		return err
 	}
-	if err := in.open(ctx); err != nil { // 6
+	if err := in.open(ctx); err != nil { // step 6
 		return err
 	}
-	judged := in.readContent() // 7
-	if judged == nil {
-		judged = in.matchBody() // 8
+
+	disposition := in.checkContent(ctx) // steps 7 and 8
+	return in.commit(ctx, disposition)  // steps 9 and 10
+}
+
+// checkContent parses and checks the decrypted content of a pinned sender.
+func (in *incoming) checkContent(ctx context.Context) error {
+	if err := in.readContent(); err != nil { // step 7
+		return err
 	}
-	if judged == nil {
-		judged = in.checkCore(ctx)
+	if err := in.matchBody(); err != nil { // step 8
+		return err
 	}
-	return in.commit(ctx, judged) // 9, 10
+	return in.checkCore(ctx)
 }
 
 // receiveCandidate processes a packet that can be authenticated only by the source it
@@ -132,58 +143,73 @@ func (in *incoming) receivePinned(ctx context.Context) error {
 // in the transaction of step 10.
 func (in *incoming) receiveCandidate(ctx context.Context) error {
 	in.candidate = true
-	if err := in.checkWindow(); err != nil { // 5
+	if err := in.checkWindow(); err != nil { // step 5
 		return err
 	}
-	if err := in.open(ctx); err != nil { // 6
+	if err := in.open(ctx); err != nil { // step 6
 		return err
 	}
-	judged := in.readContent() // 7
-	if judged == nil {
-		judged = in.authenticateCandidate(ctx) // includes 8
-	}
-	return in.commit(ctx, judged) // 9, 10
+
+	disposition := in.authenticateCandidate(ctx) // steps 7, 8 and 4
+	return in.commit(ctx, disposition)           // steps 9 and 10
 }
 
+// authenticateCandidate parses the decrypted content, and authenticates the sender by the
+// recovery data or the contact body in it.
 func (in *incoming) authenticateCandidate(ctx context.Context) error {
-	if in.isRecoveryCandidate() {
-		if err := in.authenticateRecovery(); err != nil {
+	if err := in.readContent(); err != nil { // step 7
+		return err
+	}
+
+	if proof := in.recoveryProof(); proof != nil {
+		if err := in.authenticateRecovery(proof); err != nil {
 			return err
 		}
-		return in.matchBody() // 8
+		return in.matchBody() // step 8
 	}
-	if err := in.matchBody(); err != nil { // 8
+
+	if err := in.matchBody(); err != nil { // step 8
 		return err
 	}
 	return in.authenticateContact(ctx)
 }
 
-// conclude sets in.result from the error that ended the pipeline.
-func (in *incoming) conclude(ctx context.Context, err error) error {
-	r := &in.result
+// conclude sets in.result from what run has returned. It writes an audit event for a dropped,
+// rejected or duplicate packet, unless the packet is a step of a file transfer.
+func (in *incoming) conclude(ctx context.Context, disposition error) error {
+	result := &in.result
 	if in.packet != nil {
-		r.MessageID, r.From = in.packet.MessageID, in.packet.From
+		result.MessageID = in.packet.MessageID
+		result.From = in.packet.From
 	}
-	if ctx.Err() != nil {
-		return ctx.Err()
+	if err := ctx.Err(); err != nil {
+		return err
 	}
-	var s *stop
+
+	stopped, isStop := errors.AsType[*stop](disposition)
 	switch {
-	case err == nil:
-		r.Outcome = Delivered
-	case errors.As(err, &s):
-		r.Outcome, r.Code = s.outcome, fault.CodeOf(s.cause)
-		r.Elsewhere = s.outcome == Retry
-	default:
-		r.Outcome, r.Code = Retry, fault.CodeOf(err) // step 10: storage failure
+	case disposition == nil:
+		result.Outcome = Delivered
+	case isStop:
+		result.Outcome = stopped.outcome
+		result.Code = fault.CodeOf(stopped.cause)
+		result.Elsewhere = stopped.outcome == Retry
+	default: // the storage failure of step 10
+		result.Outcome = Retry
+		result.Code = fault.CodeOf(disposition)
 	}
-	r.Transfer = r.Transfer || in.content != nil && filepart.Is(in.content.Type) && !in.candidate
-	if r.Transfer {
+
+	isTransferStep := in.content != nil && filepart.Is(in.content.Type)
+	if isTransferStep && !in.candidate {
+		result.Transfer = true
+	}
+	if result.Transfer {
 		return nil
 	}
-	switch r.Outcome {
+
+	switch result.Outcome {
 	case Dropped, Rejected, Duplicate:
-		return in.update(ctx, func(tx *store.Tx) error { return noteResult(tx, *r, in.now) })
+		return in.update(ctx, func(tx *store.Tx) error { return noteResult(tx, *result, in.now) })
 	}
 	return nil
 }
@@ -191,7 +217,9 @@ func (in *incoming) conclude(ctx context.Context, err error) error {
 // replyDue reports whether the packet is a contact request that was accepted, or that was
 // refused because of its link.
 func (in *incoming) replyDue() bool {
-	return (in.accept || in.refusal != "") && (in.result.Outcome == Delivered || in.result.Outcome == Duplicate)
+	decided := in.accept || in.refusal != ""
+	committed := in.result.Outcome == Delivered || in.result.Outcome == Duplicate
+	return decided && committed
 }
 
 // receiptBody returns the receipt for the packet's outcome, and whether one is due.
@@ -199,18 +227,19 @@ func (in *incoming) replyDue() bool {
 // unless it belongs to the core profile (06#receipts).
 func (in *incoming) receiptBody() (body ReceiptBody, due bool) {
 	if in.content != nil && isCore(in.content.Type) {
-		return body, false
+		return ReceiptBody{}, false
 	}
-	body = ReceiptBody{MessageID: in.result.MessageID, Outcome: OutcomeDelivered}
+
 	switch in.result.Outcome {
 	case Delivered, Duplicate:
-		return body, true
+		return ReceiptBody{MessageID: in.result.MessageID, Outcome: OutcomeDelivered}, true
+
 	case Rejected:
-		body.Outcome, body.Code = OutcomeRejected, string(in.result.Code)
+		body = ReceiptBody{MessageID: in.result.MessageID, Outcome: OutcomeRejected, Code: string(in.result.Code)}
 		if in.result.Code == fault.UnknownPrekey {
 			body.Prekey = in.packet.Prekey
 		}
 		return body, true
 	}
-	return body, false
+	return ReceiptBody{}, false
 }

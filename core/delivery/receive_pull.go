@@ -31,33 +31,43 @@ func (n *Node) ReceivePage(ctx context.Context, entries []Entry, clock func() in
 
 // countFetch counts a fetch that ended in retry, and quarantines the entry at the last
 // one allowed. A hold does not count, and a final outcome clears the count.
-func countFetch(tx *store.Tx, e Entry, r *Result, now int64) error {
-	if r.Outcome == Hold {
+func countFetch(tx *store.Tx, entry Entry, result *Result, now int64) error {
+	if result.Outcome == Hold {
 		return nil
 	}
-	if r.Outcome != Retry {
-		return tx.ClearRetries(e.StreamID)
+	if result.Outcome != Retry {
+		return tx.ClearRetries(entry.StreamID)
 	}
-	if exempt, err := awaitsRateLimit(tx, e, *r, now); err != nil || exempt {
+	exempt, err := awaitsRateLimit(tx, entry, *result, now)
+	if err != nil || exempt {
 		return err
 	}
-	count, err := tx.AddRetry(e.StreamID, now)
-	switch {
-	case err != nil:
-		return err
-	case count < wire.MaxFetchAttempts && r.pending != nil:
-		return nil // it is logged if the receipt fails
-	case count < wire.MaxFetchAttempts:
-		return noteResult(tx, *r, now)
-	}
-	r.Outcome = Quarantined
-	if err := noteResult(tx, *r, now); err != nil {
+
+	count, err := tx.AddRetry(entry.StreamID, now)
+	if err != nil {
 		return err
 	}
-	if err := tx.ClearRetries(e.StreamID); err != nil {
+	if count < wire.MaxFetchAttempts {
+		if result.pending != nil {
+			return nil // the retry is logged only if the receipt fails
+		}
+		return noteResult(tx, *result, now)
+	}
+
+	result.Outcome = Quarantined
+	if err := noteResult(tx, *result, now); err != nil {
 		return err
 	}
-	return tx.AddQuarantine(store.Quarantined{StreamID: e.StreamID, Packet: e.Packet.Canonical(), Code: string(r.Code), At: now, Unreceipted: r.Unreceipted})
+	if err := tx.ClearRetries(entry.StreamID); err != nil {
+		return err
+	}
+	return tx.AddQuarantine(store.Quarantined{
+		StreamID:    entry.StreamID,
+		Packet:      entry.Packet.Canonical(),
+		Code:        string(result.Code),
+		At:          now,
+		Unreceipted: result.Unreceipted,
+	})
 }
 
 // Report describes the progress of a pull.
@@ -66,12 +76,13 @@ type Report struct {
 	Page        // the state after the last page; Through covers all pages
 }
 
-func (r *Report) add(fetched int, p Page) {
-	r.Fetched += fetched
-	if p.Through == "" {
-		p.Through = r.Through
+// add updates the report after a page.
+func (r *Report) add(fetched int, page Page) {
+	if page.Through == "" {
+		page.Through = r.Through
 	}
-	r.Page = p
+	r.Fetched += fetched
+	r.Page = page
 }
 
 // Pulling holds the options of [Node.Pull].
@@ -92,53 +103,77 @@ type Pulling struct {
 // inbox, or at the first entry that blocks all later ones. The report is valid even
 // with an error.
 func (n *Node) Pull(ctx context.Context, p Pulling) (report Report, err error) {
-	reading, max, net := p.Reading, p.Max, cmp.Or(p.Net, n.net)
-	if reading == nil {
-		reading = n.NewReading()
+	if p.Reading == nil {
+		p.Reading = n.NewReading()
 	}
-	pages, overlap := &pager{net: net}, reading.jobs.ctx != nil && !n.sequential
+	pages := &pager{net: cmp.Or(p.Net, n.net)}
 	defer pages.discard()
-	defer func() {
-		ackErr := pages.awaitAck()
-		err = cmp.Or(err, ackErr)
-	}()
-	for max == 0 || report.Fetched < max {
-		entries, err := pages.fetch(ctx, reading.At(), p.Clock())
-		if err == nil && p.Page != nil {
-			p.Page(len(entries))
-		}
+
+	report, err = n.pullPages(ctx, p, pages)
+	ackErr := pages.awaitAck()
+	return report, cmp.Or(err, ackErr)
+}
+
+// pullPages is the loop of Pull. Its last acknowledgement may still be in flight when it returns.
+func (n *Node) pullPages(ctx context.Context, p Pulling, pages *pager) (Report, error) {
+	var report Report
+	limit := p.Max
+	mayPrefetch := p.Reading.jobs.ctx != nil && !n.sequential
+
+	for limit == 0 || report.Fetched < limit {
+		entries, err := pages.fetch(ctx, p.Reading.At(), p.Clock())
 		if err != nil {
 			return report, err
 		}
-		if wanted := report.Fetched + len(entries); p.Allow != nil && len(entries) > 0 {
-			if allowed := p.Allow(wanted); allowed <= report.Fetched {
-				return report, nil
-			} else if allowed < wanted {
-				max = allowed
+		if p.Page != nil {
+			p.Page(len(entries))
+		}
+
+		if p.Allow != nil && len(entries) > 0 {
+			wanted := report.Fetched + len(entries)
+			allowed := p.Allow(wanted)
+			if allowed <= report.Fetched {
+				break
+			}
+			if allowed < wanted {
+				limit = allowed
 			}
 		}
-		if max > 0 {
-			entries = entries[:min(len(entries), max-report.Fetched)]
+		if limit > 0 {
+			entries = entries[:min(len(entries), limit-report.Fetched)]
 		}
-		if len(entries) == wire.MaxInboxPage && report.Fetched+len(entries) != max && overlap {
+
+		pageIsFull := len(entries) == wire.MaxInboxPage
+		reachesLimit := report.Fetched+len(entries) == limit
+		if mayPrefetch && pageIsFull && !reachesLimit {
 			pages.prefetch(ctx, entries[len(entries)-1].StreamID, p.Clock())
 		}
-		var page Page
-		if len(entries) > 0 {
-			page, err = reading.Receive(ctx, entries, p.Clock, p.On)
-		} else {
-			reading.window.forgetUnfetched()
-			page, err = reading.Advance(ctx, p.On)
-		}
+
+		page, err := p.processPage(ctx, pages, entries)
 		report.add(len(entries), page)
-		if page.Through != "" {
-			if ackErr := pages.ack(ctx, page.Through, p.Clock()); err == nil {
-				err = ackErr
-			}
-		}
-		if err != nil || page.Ended || len(entries) == 0 {
+		if err != nil {
 			return report, err
+		}
+		if page.Ended || len(entries) == 0 {
+			break
 		}
 	}
 	return report, nil
+}
+
+// processPage processes entries, and acknowledges the finished ones even after an error. An
+// empty page is the end of the inbox.
+func (p Pulling) processPage(ctx context.Context, pages *pager, entries []Entry) (page Page, err error) {
+	if len(entries) > 0 {
+		page, err = p.Reading.Receive(ctx, entries, p.Clock, p.On)
+	} else {
+		p.Reading.window.forgetUnfetched()
+		page, err = p.Reading.Advance(ctx, p.On)
+	}
+	if page.Through == "" {
+		return page, err
+	}
+
+	ackErr := pages.ack(ctx, page.Through, p.Clock())
+	return page, cmp.Or(err, ackErr)
 }

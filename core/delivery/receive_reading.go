@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -65,7 +66,9 @@ func (r *Reading) Settled(ctx context.Context) (through string, err error) {
 // is called with that result, because Receive reported it as a retry.
 // Codes: lock_busy, storage_failed.
 func (r *Reading) Advance(ctx context.Context, on func(Result)) (Page, error) {
-	defer r.pipeline.enter()()
+	leave := r.pipeline.enter()
+	defer leave()
+
 	err := r.collect(ctx, on)
 	return r.window.slide(), err
 }
@@ -77,9 +80,17 @@ func (r *Reading) At() string { return r.at }
 // Restart returns to the beginning of the inbox, to fetch unfinished entries again. If
 // the last Page was Ready, only the entries of the senders concerned are due.
 func (r *Reading) Restart() {
-	r.at, r.ready = InboxStart, r.window.restart()
-	maps.DeleteFunc(r.jobs.unpinned, func(sender string, _ int64) bool { return len(r.ready) == 0 || r.ready[sender] })
+	r.at = InboxStart
+	r.ready = r.window.restart()
+
+	maps.DeleteFunc(r.jobs.unpinned, func(sender string, _ int64) bool { return r.refetchesFor(sender) })
 	r.jobs.resume()
+}
+
+// refetchesFor reports whether the last restart was meant for a sender's entries. A regular
+// restart is meant for all senders, and an early one for those whose pins have arrived.
+func (r *Reading) refetchesFor(sender string) bool {
+	return len(r.ready) == 0 || r.ready[sender]
 }
 
 // isDue reports whether a fetched entry is to be processed. Other entries are skipped,
@@ -88,7 +99,10 @@ func (r *Reading) isDue(s *slot) bool {
 	if s.state != retrying {
 		return s.state == unprocessed
 	}
-	return len(r.ready) == 0 || r.ready[s.result.From] || s.ready || !s.result.Elsewhere || time.Since(s.at) >= maxDeferral
+
+	waitsForOtherRelay := s.result.Elsewhere && !s.ready
+	skippedTooLong := time.Since(s.at) >= maxDeferral
+	return r.refetchesFor(s.result.From) || !waitsForOtherRelay || skippedTooLong
 }
 
 // Receive processes the next entries in stream order, and reports the longest prefix
@@ -96,80 +110,81 @@ func (r *Reading) isDue(s *slot) bool {
 // result. Before it returns, it removes deleted seeds from the files with
 // [store.Store.Scrub]. The page is valid even with an error.
 func (r *Reading) Receive(ctx context.Context, entries []Entry, clock func() int64, on func(Result)) (Page, error) {
-	defer r.pipeline.enter()()
+	leave := r.pipeline.enter()
+	defer leave()
+
 	b := &batch{r: r, clock: clock, on: on}
 	return r.receive(ctx, entries, on, b.process)
 }
 
-// receive is Receive with the function that processes the due entries.
-func (r *Reading) receive(ctx context.Context, entries []Entry, on func(Result), process func(context.Context, []fetched) error) (Page, error) {
+// receive implements Receive. It passes the due entries to process, which sets their slots.
+func (r *Reading) receive(
+	ctx context.Context, entries []Entry, on func(Result), process func(context.Context, []fetched) error,
+) (Page, error) {
 	if err := r.collect(ctx, on); err != nil {
 		return r.window.slide(), err
 	}
-	if w := r.window.order; len(w) > maxWindow && w[0].state != final {
-		full := r.window.slide()
-		full.Ended = true
-		return full, nil
+
+	windowIsFull := len(r.window.order) > maxWindow && r.window.order[0].state != final
+	if windowIsFull {
+		page := r.window.slide()
+		page.Ended = true
+		return page, nil
 	}
+
 	var all, due []fetched
-	for _, e := range entries {
-		f := fetched{Entry: Entry{r.prefix + e.StreamID, e.Packet}, slot: r.window.slotOf(e)}
+	for _, entry := range entries {
+		f := fetched{
+			Entry: Entry{StreamID: r.prefix + entry.StreamID, Packet: entry.Packet},
+			slot:  r.window.slotOf(entry),
+		}
 		all = append(all, f)
 		if r.isDue(f.slot) {
 			f.slot.state = unprocessed
 			due = append(due, f)
 		}
 	}
+
 	r.jobs.budget = r.jobs.waitLimit
-	err := process(ctx, due)
-	for _, f := range all {
+	processErr := process(ctx, due)
+	r.movePast(all)
+
+	scrubErr := r.n.store.Scrub(context.WithoutCancel(ctx))
+	return r.window.slide(), cmp.Or(processErr, scrubErr)
+}
+
+// movePast adds a page's entries to the window and advances the position. It stops at the first
+// entry that is unprocessed or blocks the inbox.
+func (r *Reading) movePast(entries []fetched) {
+	for _, f := range entries {
 		if f.slot.state == unprocessed {
-			break
+			return
 		}
 		r.window.push(f.slot, f.Entry)
+
 		if f.slot.result.blocksInbox() {
-			break
+			return
 		}
 		r.at = f.slot.streamID
 	}
-	if scrubErr := r.n.store.Scrub(context.WithoutCancel(ctx)); err == nil {
-		err = scrubErr
-	}
-	return r.window.slide(), err
 }
 
-// collect updates the window with the jobs that have finished in the background.
+// collect applies, reports and stores the results of the jobs that have finished in the background.
 func (r *Reading) collect(ctx context.Context, on func(Result)) error {
-	repinned := r.jobs.sweep()
-	var done []*slot
-	add := func(s *slot) {
-		if s.state == retrying && !s.result.Unreceipted && repinned[s.result.From] {
-			s.ready = true
-		}
-		if s.state == pending && s.result.pending.finished() {
-			s.set(s.result.afterReceipt())
-			done = append(done, s)
-		}
-	}
-	for _, s := range r.window.order {
-		add(s)
-	}
-	if len(r.window.byID) > len(r.window.order) {
-		for _, s := range r.window.byID {
-			add(s)
-		}
-	}
-	if len(done) == 0 {
+	finished := r.updateSlots()
+	if len(finished) == 0 {
 		return nil
 	}
-	for _, s := range done {
+
+	for _, s := range finished {
 		if s.state == final && s.result.Outcome != Delivered {
 			on(s.result)
 		}
 	}
+
 	now := r.jobs.clock()
 	return r.n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
-		for _, s := range done {
+		for _, s := range finished {
 			if s.state == final {
 				err = tx.ClearRetries(r.prefix + s.streamID)
 			} else {
@@ -181,6 +196,34 @@ func (r *Reading) collect(ctx context.Context, on func(Result)) error {
 		}
 		return nil
 	})
+}
+
+// updateSlots applies finished lookups and receipts to the window. It returns the slots whose
+// receipts have been sent or have failed.
+func (r *Reading) updateSlots() (finished []*slot) {
+	repinned := r.jobs.sweep()
+	update := func(s *slot) {
+		needsProcessing := s.state == retrying && !s.result.Unreceipted
+		if needsProcessing && repinned[s.result.From] {
+			s.ready = true
+		}
+		if s.state == pending && s.result.pending.finished() {
+			s.set(s.result.afterReceipt())
+			finished = append(finished, s)
+		}
+	}
+
+	for _, s := range r.window.order {
+		update(s)
+	}
+
+	hasUnfetched := len(r.window.byID) > len(r.window.order)
+	if hasUnfetched {
+		for _, s := range r.window.byID {
+			update(s)
+		}
+	}
+	return finished
 }
 
 // pendingReceipt is a receipt job that the reader has stopped waiting for.
@@ -197,20 +240,31 @@ func (r Result) withReceipt(j *job, err error) Result {
 		return r
 	}
 	if errors.Is(err, errPending) {
-		r.pending = &pendingReceipt{j, r.Outcome, r.Code}
+		r.pending = &pendingReceipt{job: j, outcome: r.Outcome, code: r.Code}
 	}
-	r.Outcome, r.Code = Retry, fault.CodeOf(err)
-	if r.Code == "" { // cancelled
+
+	r.Outcome = Retry
+	r.Code = fault.CodeOf(err)
+	if r.Code == "" { // the job was cancelled
 		r.Code = errPending.Code
 	}
-	r.Elsewhere, r.Unreceipted, r.rateLimited = true, true, IsRateLimit(err)
+
+	r.Elsewhere = true
+	r.Unreceipted = true
+	r.rateLimited = IsRateLimit(err)
 	return r
 }
 
 // afterReceipt returns the result of an entry whose pending receipt has finished.
 func (r Result) afterReceipt() Result {
-	p := r.pending
-	return Result{Outcome: p.outcome, Code: p.code, MessageID: r.MessageID, From: r.From, Transfer: r.Transfer}.withReceipt(p.job, p.err)
+	original := Result{
+		Outcome:   r.pending.outcome,
+		Code:      r.pending.code,
+		MessageID: r.MessageID,
+		From:      r.From,
+		Transfer:  r.Transfer,
+	}
+	return original.withReceipt(r.pending.job, r.pending.err)
 }
 
 // Pipeline joins the readings of an identity's relays. They may run concurrently, and

@@ -26,35 +26,43 @@ type ReceiptBody struct {
 // does not verify the permit. Code: invalid_body.
 func DecodeReceipt(body wire.Value) (*ReceiptBody, error) {
 	r := wire.NewReader(body, "body")
-	b := &ReceiptBody{
+	receipt := &ReceiptBody{
 		MessageID: r.Matching("messageId", "message ID", wire.IsMessageID),
 		Outcome:   r.Matching("outcome", "receipt outcome", isOutcome),
 	}
-	if readWhen(r, "code", b.Outcome == OutcomeRejected) {
-		b.Code = r.Matching("code", "outcome code", wire.IsOutcomeCode)
+
+	if receipt.Outcome == OutcomeRejected {
+		receipt.Code = r.Matching("code", "outcome code", wire.IsOutcomeCode)
+	} else {
+		forbidMember(r, "code")
 	}
-	if readWhen(r, "prekey", b.Code == string(fault.UnknownPrekey)) {
-		b.Prekey = r.HexDigest("prekey")
+
+	if receipt.Code == string(fault.UnknownPrekey) {
+		receipt.Prekey = r.HexDigest("prekey")
+	} else {
+		forbidMember(r, "prekey")
 	}
+
 	if r.Has("permit") {
-		if b.Permit = r.Value("permit"); b.Permit.Kind() != wire.Object {
-			r.FailMember("permit", "is %s, not an object", b.Permit.Kind())
+		receipt.Permit = r.Value("permit")
+		if kind := receipt.Permit.Kind(); kind != wire.Object {
+			r.FailMember("permit", "is %s, not an object", kind)
 		}
 	}
+
 	if err := r.Close(); err != nil {
 		return nil, fault.Wrap(fault.InvalidBody, err)
 	}
-	return b, nil
+	return receipt, nil
 }
 
 func isOutcome(s string) bool { return s == OutcomeDelivered || s == OutcomeRejected }
 
-// readWhen returns required. It fails r if the member is present but not required.
-func readWhen(r *wire.Reader, name string, required bool) bool {
-	if !required && r.Has(name) {
+// forbidMember fails r if the receipt has the named member.
+func forbidMember(r *wire.Reader, name string) {
+	if r.Has(name) {
 		r.FailMember(name, "not allowed with this outcome")
 	}
-	return required
 }
 
 // VerifyReceipt is like [DecodeReceipt], but also verifies the renewed permit
@@ -63,19 +71,22 @@ func readWhen(r *wire.Reader, name string, required bool) bool {
 //
 // Codes: invalid_body, invalid_argument (clock), invalid_authorization,
 // stale_peer_binding.
-func VerifyReceipt(body wire.Value, from, to string, sender *kel.State, now int64) (*ReceiptBody, *admission.Permit, error) {
-	b, err := DecodeReceipt(body)
+func VerifyReceipt(
+	body wire.Value, from, to string, sender *kel.State, now int64,
+) (*ReceiptBody, *admission.Permit, error) {
+	receipt, err := DecodeReceipt(body)
 	if err != nil {
 		return nil, nil, err
 	}
-	if b.Permit.Kind() == wire.Null {
-		return b, nil, nil
+	if receipt.Permit.Kind() == wire.Null {
+		return receipt, nil, nil
 	}
-	permit, err := admission.VerifyPermit(b.Permit, sender, from, to, now)
+
+	permit, err := admission.VerifyPermit(receipt.Permit, sender, from, to, now)
 	if err != nil {
 		return nil, nil, err
 	}
-	return b, permit, nil
+	return receipt, permit, nil
 }
 
 // Value returns the body as JSON.

@@ -17,32 +17,30 @@ type recovery struct {
 	source *descriptor.PublishedAgent
 }
 
-// isRecoveryCandidate is 05#admission-recovery step 2. It reports whether the sender is
-// unpinned and the content carries a valid proof. A stranger counts as unpinned even if
-// it was looked up before. A packet without a valid proof is treated as a contact
-// candidate.
-func (in *incoming) isRecoveryCandidate() bool {
+// recoveryProof is 05#admission-recovery step 2. If the sender is unpinned and the content
+// carries a valid proof, it returns that proof. A stranger counts as unpinned even if it was
+// looked up before. For any other packet, which is a contact candidate, it returns nil.
+func (in *incoming) recoveryProof() *admission.Permit {
 	unpinned := in.sender.State() == admission.Stranger || in.sender.Pin == nil
 	if !unpinned || in.content.Admission == nil || in.content.Type == profile.ContactType {
-		return false
+		return nil
 	}
+
 	self := in.n.id.ACEID()
 	proof, err := admission.VerifyPermit(in.content.Admission.Proof, in.n.id.State(), self, in.packet.From, in.now)
 	if err != nil {
-		return false
+		return nil
 	}
-	in.recovery = &recovery{proof: proof}
-	return true
+	return proof
 }
 
 // authenticateRecovery runs the checks of 05#admission-recovery step 3: the source, the
 // packet's signature under that source, and then the reply permit. The valid proof
 // justifies this work, so the log may be longer than a stranger's. After these checks,
 // the dispositions for a pinned sender apply.
-func (in *incoming) authenticateRecovery() error {
-	r := in.recovery
-	in.recovery = nil
-	source, err := in.n.peers.VerifySource(in.packet.From, in.content.Admission.Source, in.sender.Pin, in.now)
+func (in *incoming) authenticateRecovery(proof *admission.Permit) error {
+	from := in.packet.From
+	source, err := in.n.peers.VerifySource(from, in.content.Admission.Source, in.sender.Pin, in.now)
 	if err != nil {
 		return drop(fault.Wrapf(fault.InvalidAuthorization, err, "content.admission.source"))
 	}
@@ -50,15 +48,18 @@ func (in *incoming) authenticateRecovery() error {
 	if err != nil {
 		return drop(fault.Wrapf(fault.InvalidAuthorization, err, "content.admission.source"))
 	}
-	if err := in.verifySignature(state); err != nil { // 4
+
+	if err := in.verifySignature(state); err != nil { // step 4
 		return err
 	}
-	r.source = source
-	r.permit, err = admission.VerifyPermit(in.content.Admission.Permit, state, in.packet.From, in.n.id.ACEID(), in.now)
+	permit, err := admission.VerifyPermit(in.content.Admission.Permit, state, from, in.n.id.ACEID(), in.now)
 	if err != nil {
 		return drop(fault.Wrapf(fault.InvalidAuthorization, err, "content.admission.permit"))
 	}
-	in.recovery, in.state, in.candidate = r, state, false
+
+	in.recovery = &recovery{proof: proof, permit: permit, source: source}
+	in.state = state
+	in.candidate = false
 	return nil
 }
 
@@ -79,30 +80,34 @@ func (in *incoming) restore(tx *store.Tx) error {
 	if err := in.refuseRevoked(tx); err != nil {
 		return err
 	}
-	a, err := in.n.peers.Adopt(tx, from, in.recovery.source.Value(), in.now)
+
+	adopted, err := in.n.peers.Adopt(tx, from, in.recovery.source.Value(), in.now)
 	if err != nil {
 		return err
 	}
-	if a.Pin.LastHash() != in.state.LastHash() {
-		return fault.New(fault.LockBusy, "the pinned log of %s changed, so the packet must be authenticated again", from)
+	if adopted.Pin.LastHash() != in.state.LastHash() {
+		return fault.New(fault.LockBusy,
+			"the pinned log of %s changed, so the packet must be authenticated again", from)
 	}
-	in.sender.Pin = a.Pin
+	in.sender.Pin = adopted.Pin
+
 	// The sender presents the newest permit it holds. Any permit issued later did not
 	// arrive, so the proof replaces it.
 	if err := in.n.peers.SaveIssued(tx, from, in.recovery.proof); err != nil {
 		return err
 	}
-	if err := in.n.peers.HoldPermit(tx, from, a.Pin, in.recovery.permit, in.now); err != nil {
+	if err := in.n.peers.HoldPermit(tx, from, adopted.Pin, in.recovery.permit, in.now); err != nil {
 		return err
 	}
 	if row.State == string(admission.Admitted) {
 		return nil
 	}
+
 	// A new row has no profile. A pending row keeps its profile.
-	row = store.Contact{Peer: from, State: string(admission.Admitted), Profile: row.Profile, Since: in.now}
-	in.result.Contact = &row
+	admitted := store.Contact{Peer: from, State: string(admission.Admitted), Profile: row.Profile, Since: in.now}
+	in.result.Contact = &admitted
 	if err := note(tx, audit.ContactAdmitted, from, in.now); err != nil {
 		return err
 	}
-	return tx.SetContact(row)
+	return tx.SetContact(admitted)
 }

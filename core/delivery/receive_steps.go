@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"context"
-	"errors"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/peers"
@@ -16,23 +15,26 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
-// decode is step 1.
-func (in *incoming) decode(raw wire.Value) (err error) {
-	p := in.ahead.packet
-	if p == nil {
-		if p, err = packet.DecodeValue(raw); err != nil {
+// decode is step 1. It sets in.packet, and drops a packet that is for another identity.
+func (in *incoming) decode(raw wire.Value) error {
+	in.packet = in.ahead.packet
+	if in.packet == nil {
+		decoded, err := packet.DecodeValue(raw)
+		if err != nil {
 			return drop(err)
 		}
+		in.packet = decoded
 	}
-	in.packet = p
-	if p.To != in.n.id.ACEID() {
+
+	if in.packet.To != in.n.id.ACEID() {
 		return drop(fault.New(fault.WrongRecipient, "packet.to: not this identity"))
 	}
 	return nil
 }
 
-func (in *incoming) loadSender(ctx context.Context) (err error) {
-	return in.view(ctx, func(tx *store.Tx) error {
+// loadSender sets in.sender from the store.
+func (in *incoming) loadSender(ctx context.Context) error {
+	return in.view(ctx, func(tx *store.Tx) (err error) {
 		in.sender, err = in.loadPeer(tx)
 		return err
 	})
@@ -57,42 +59,44 @@ func (in *incoming) checkWindow() error {
 	return nil
 }
 
-// open is step 6.
+// open is step 6. It sets in.plaintext, and refuses a packet whose prekey is not held for its sender.
 func (in *incoming) open(ctx context.Context) error {
-	var found bool
-	err := in.view(ctx, func(tx *store.Tx) error {
-		k, ok, err := tx.Prekey(in.packet.Prekey)
-		if err != nil || !ok || !peers.MayOpen(k, in.packet.From, in.now) {
+	return in.view(ctx, func(tx *store.Tx) error {
+		key, found, err := tx.Prekey(in.packet.Prekey)
+		if err != nil {
 			return err
 		}
-		found, in.peerKey = true, k.Peer != ""
-		if in.plaintext = in.ahead.plaintext; in.plaintext != nil {
+		if !found || !peers.MayOpen(key, in.packet.From, in.now) {
+			return in.refuse(fault.New(fault.UnknownPrekey, "packet.encryption.prekey: no such key is held"))
+		}
+
+		in.peerKey = key.Peer != ""
+		if in.ahead.plaintext != nil {
+			in.plaintext = in.ahead.plaintext
 			return nil
 		}
-		return tx.UsePrekey(k.ID, in.decrypt)
+		return tx.UsePrekey(key.ID, in.decrypt)
 	})
-	if err == nil && !found {
-		err = in.refuse(fault.New(fault.UnknownPrekey, "packet.encryption.prekey: no such key is held"))
-	}
-	return err
 }
 
 func (in *incoming) decrypt(key *suite.DecapsulationKey) (err error) {
-	if in.plaintext, err = in.packet.Open(key); err != nil {
+	in.plaintext, err = in.packet.Open(key)
+	if err != nil {
 		return drop(err)
 	}
 	return nil
 }
 
-// readContent is step 7.
-func (in *incoming) readContent() error {
-	content, err := packet.ParseContent(in.plaintext)
-	in.content = content
+// readContent is step 7. It sets in.content, and refuses a type that is not installed.
+func (in *incoming) readContent() (err error) {
+	in.content, err = packet.ParseContent(in.plaintext) // invalid content may still yield its prekey
 	if err != nil {
 		return in.refuse(err)
 	}
-	if _, ok := in.n.profiles.Installed(content.Type, content.SchemaDigest); !ok {
-		return in.refuse(fault.New(fault.UnsupportedSchema, "content.type: %.80q with this schema is not installed", content.Type))
+
+	if _, installed := in.n.profiles.Installed(in.content.Type, in.content.SchemaDigest); !installed {
+		return in.refuse(fault.New(fault.UnsupportedSchema,
+			"content.type: %.80q with this schema is not installed", in.content.Type))
 	}
 	return nil
 }
@@ -122,13 +126,14 @@ func (in *incoming) contentType() string {
 	if in.content != nil && in.content.Type != "" {
 		return in.content.Type
 	}
-	v, err := wire.Parse(in.plaintext, wire.MaxJSONDepth)
+
+	content, err := wire.Parse(in.plaintext, wire.MaxJSONDepth)
 	if err != nil {
 		return ""
 	}
-	stated, _ := v.Get("type")
-	text, _ := stated.AsString()
-	return text
+	member, _ := content.Get("type")
+	claimed, _ := member.AsString()
+	return claimed
 }
 
 // checkCore runs the core rules of step 10 that need the sender's log or the
@@ -153,31 +158,44 @@ func (in *incoming) checkReceipt(ctx context.Context) (err error) {
 	if err != nil {
 		return drop(err)
 	}
-	asks, err := in.receiptAsksForDescriptor(ctx)
-	if err != nil || !asks {
+
+	needsLookup, err := in.receiptAsksForDescriptor(ctx)
+	if err != nil || !needsLookup {
 		return err
 	}
 	if in.tx != nil {
 		return errNeedsNetwork
 	}
-	if p, err := in.refreshed(ctx); err == nil {
-		in.current = p.Agent.PrekeyID
+
+	// If the lookup fails, the receipt is applied without the sender's current prekey.
+	if sender, err := in.lookUpSender(ctx); err == nil {
+		in.current = sender.Agent.PrekeyID
 	}
 	return ctx.Err()
 }
 
+// receiptAsksForDescriptor reports whether the receipt is new, and its effect depends on the
+// prekey that its sender publishes now.
 func (in *incoming) receiptAsksForDescriptor(ctx context.Context) (asks bool, err error) {
 	err = in.view(ctx, func(tx *store.Tx) error {
 		verdict, err := in.cache.seen.judge(in.seen())
-		if err != nil || verdict != VerdictNew {
+		if err != nil {
 			return err
 		}
-		e, applied, err := in.receiptTarget(tx)
-		if err != nil || e.MessageID == "" || applied {
+		if verdict != VerdictNew {
+			return nil
+		}
+
+		entry, applied, err := in.receiptTarget(tx)
+		if err != nil {
 			return err
 		}
-		expire(&e, in.now)
-		asks = asksForDescriptor(e, in.receipt)
+		if entry.MessageID == "" || applied {
+			return nil
+		}
+
+		expire(&entry, in.now)
+		asks = asksForDescriptor(entry, in.receipt)
 		return nil
 	})
 	return asks, err
@@ -191,7 +209,7 @@ func (in *incoming) seen() store.Seen {
 // applyPrekeys applies the issuer and holder rules of 04#peer-prekeys to a decrypted
 // packet, even if step 7 or a later step fails.
 func (in *incoming) applyPrekeys(tx *store.Tx) error {
-	if err := in.deleteEndedSeeds(tx); err != nil {
+	if err := in.deleteExpiredSeeds(tx); err != nil {
 		return err
 	}
 	if in.peerKey {
@@ -210,31 +228,35 @@ func (in *incoming) applyPrekeys(tx *store.Tx) error {
 	})
 }
 
-// commit runs the prekey rules and steps 9 and 10 in one transaction. judged is the
-// result of the earlier steps. The prekey rules apply even if the packet has failed
-// those steps or fails here.
-func (in *incoming) commit(ctx context.Context, judged error) error {
-	var s *stop
-	if judged != nil && !errors.As(judged, &s) {
-		return judged
+// commit runs the prekey rules and steps 9 and 10 in one transaction. disposition is nil if
+// the packet has passed the earlier steps. The prekey rules apply even if the packet has
+// failed those steps or fails here. Only a local failure rolls the transaction back.
+func (in *incoming) commit(ctx context.Context, disposition error) error {
+	if isLocalFailure(disposition) {
+		return disposition
 	}
+
 	err := in.update(ctx, func(tx *store.Tx) error {
 		if in.recovery != nil {
-			if err := in.restore(tx); errors.As(err, &s) {
-				judged = err // overrides the result of step 8; the sender is not recorded
-			} else if err != nil {
+			err := in.restore(tx)
+			if isLocalFailure(err) {
 				return err
 			}
+			if err != nil {
+				disposition = err // overrides the result of step 8; the sender is not recorded
+			}
 		}
+
 		if err := in.applyPrekeys(tx); err != nil {
 			return err
 		}
-		if judged != nil {
+		if disposition != nil {
 			return nil
 		}
-		judged = in.deliver(tx)
-		if judged != nil && !errors.As(judged, &s) {
-			return judged
+
+		disposition = in.deliver(tx)
+		if isLocalFailure(disposition) {
+			return disposition
 		}
 		return nil
 	})
@@ -242,5 +264,5 @@ func (in *incoming) commit(ctx context.Context, judged error) error {
 		in.result = Result{} // nothing was committed
 		return err
 	}
-	return judged
+	return disposition
 }

@@ -47,13 +47,22 @@ func (w *window) slotOf(e Entry) *slot {
 func digestOf(e Entry) [sha256.Size]byte { return sha256.Sum256(e.Packet.Canonical()) }
 
 // set records the result of processing the entry.
-func (s *slot) set(r Result) {
-	r.Message, r.Withheld, r.Receipt, r.Request, r.Contact = nil, nil, nil, nil, nil
-	s.result, s.at, s.ready = r, time.Now(), r.early
+func (s *slot) set(result Result) {
+	// The window may hold many slots, so it does not keep their events in memory.
+	result.Message = nil
+	result.Withheld = nil
+	result.Receipt = nil
+	result.Request = nil
+	result.Contact = nil
+
+	s.result = result
+	s.at = time.Now()
+	s.ready = result.early
+
 	switch {
-	case r.Outcome.Final():
+	case result.Outcome.Final():
 		s.state = final
-	case r.pending != nil:
+	case result.pending != nil:
 		s.state = pending
 	default:
 		s.state = retrying
@@ -61,44 +70,62 @@ func (s *slot) set(r Result) {
 }
 
 // push appends the next entry in stream order.
-func (w *window) push(s *slot, e Entry) {
-	// An entry that joins the final prefix leaves the window at once, and needs no digest.
-	n := len(w.order)
-	inPrefix := s.state == final && (n == 0 || w.byID[w.order[n-1].streamID] == nil)
-	if !inPrefix && w.byID[s.streamID] != s {
-		s.digest, w.byID[s.streamID] = digestOf(e), s
+func (w *window) push(s *slot, entry Entry) {
+	// An entry that joins the final prefix leaves the window at once. It needs no digest, and
+	// is not added to byID.
+	count := len(w.order)
+	followsPrefix := count == 0 || w.byID[w.order[count-1].streamID] == nil
+	joinsPrefix := s.state == final && followsPrefix
+
+	if !joinsPrefix && w.byID[s.streamID] != s {
+		s.digest = digestOf(entry)
+		w.byID[s.streamID] = s
 	}
 	w.order = append(w.order, s)
 }
 
 // slide removes the final prefix, and describes it and the entries that remain.
 func (w *window) slide() Page {
-	var p Page
+	var through string
 	for len(w.order) > 0 && w.order[0].state == final {
-		p.Through, w.last = w.order[0].streamID, w.order[0].result.Outcome
-		delete(w.byID, p.Through)
+		through = w.order[0].streamID
+		w.last = w.order[0].result.Outcome
+		delete(w.byID, through)
 		w.order = w.order[1:]
 	}
 	if len(w.order) == 0 {
-		p.Last = w.last
-		return p
+		return Page{Through: through, Last: w.last}
 	}
+
 	first := w.order[0].result
-	p.Last, p.Code, p.Unreceipted, p.Pending = first.Outcome, first.Code, true, true
+	page := Page{
+		Through:     through,
+		Last:        first.Outcome,
+		Code:        first.Code,
+		Unreceipted: true,
+		Pending:     true,
+	}
 	for _, s := range w.order {
 		if s.state == final {
 			continue
 		}
-		p.Unreceipted = p.Unreceipted && s.result.Unreceipted
-		p.Pending = p.Pending && s.state == pending
-		p.Owed = p.Owed || s.state == pending
-		p.RateLimited = p.RateLimited || s.result.rateLimited
-		p.Ready = p.Ready || s.ready
+
+		// These must hold for every unfinished entry.
+		page.Unreceipted = page.Unreceipted && s.result.Unreceipted
+		page.Pending = page.Pending && s.state == pending
+
+		// One unfinished entry is enough for these.
+		page.Owed = page.Owed || s.state == pending
+		page.RateLimited = page.RateLimited || s.result.rateLimited
+		page.Ready = page.Ready || s.ready
+
 		if !s.result.Elsewhere {
-			p.Last, p.Code, p.Ended = s.result.Outcome, s.result.Code, true
+			page.Last = s.result.Outcome
+			page.Code = s.result.Code
+			page.Ended = true
 		}
 	}
-	return p
+	return page
 }
 
 // restart prepares for fetching the inbox from its start. It returns the senders that
@@ -110,10 +137,12 @@ func (w *window) restart() (ready map[string]bool) {
 			ready[s.result.From] = true
 		}
 	}
+
 	if len(w.byID) > 2*maxWindow {
 		w.forgetUnfetched()
 	}
-	w.order, w.last = nil, ""
+	w.order = nil
+	w.last = ""
 	return ready
 }
 
