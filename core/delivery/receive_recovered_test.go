@@ -2,6 +2,7 @@ package delivery_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"testing"
 
@@ -123,6 +124,31 @@ func TestCarriedLogOfARecovery(t *testing.T) {
 				t.Errorf("%+v; followed the recovery: %t", got, x.followed())
 			}
 		})
+	}
+}
+
+func TestThiefsCardDoesNotOutrankTheOwners(t *testing.T) {
+	t.Parallel()
+	x := newTheft(t, 1)
+	thief := *x.alice
+	thief.id = x.stolen
+	adopt := func(signer *endpoint, issuedAt int64) error {
+		_, err := x.bob.node.AdoptCard(t.Context(), x.alice.id.ACEID(), signer.card(descriptor.CardRecord{}, issuedAt), x.now)
+		return err
+	}
+
+	if err := adopt(&thief, x.now+100); err != nil {
+		t.Fatal(err)
+	}
+	x.bob.take(x.notice(t, x.alice.id))
+	if err := adopt(x.alice, x.now+1); err != nil {
+		t.Errorf("the owner's card: %v", err)
+	}
+	if err := adopt(x.alice, x.now); !errors.Is(err, fault.StaleDescriptor) {
+		t.Errorf("an older card of the owner: %v, want stale_descriptor", err)
+	}
+	if err := adopt(&thief, x.now+200); !errors.Is(err, fault.KELConflict) {
+		t.Errorf("the thief's next card: %v, want kel_conflict", err)
 	}
 }
 

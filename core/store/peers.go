@@ -71,6 +71,11 @@ func (tx *Tx) SetCard(peer string, c Card) error {
 		WHERE excluded.issued_at >= card.issued_at`, peer, c.IssuedAt, c.ClaimsDigest, c.Raw)
 }
 
+// DeleteCard removes a peer's card and its horizon.
+func (tx *Tx) DeleteCard(peer string) error {
+	return tx.run("DELETE FROM card WHERE peer = ?", peer)
+}
+
 // HandlePin returns the ACE ID pinned for a handle at a home, "" when none is.
 func (tx *Tx) HandlePin(home, handle string) (string, error) {
 	var peer string

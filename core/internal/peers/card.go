@@ -119,7 +119,12 @@ func (d *Directory) verifyCard(tx *store.Tx, served wire.Value, now int64) (*des
 		return nil, err
 	}
 	horizon := descriptor.CardHorizon{IssuedAt: kept.IssuedAt, ClaimsDigest: kept.ClaimsDigest}
-	return bundle, horizon.Accept(bundle)
+	stale := horizon.Accept(bundle)
+	if stale != nil && d.dropsCard(bundle.State(), kept, now) {
+		// This departs from 04#card-record: the date of a thief's card must not lock the owner out.
+		return bundle, tx.DeleteCard(bundle.ACEID)
+	}
+	return bundle, stale
 }
 
 // checkPinnedHandle checks a card against the handle that is pinned for its identity at its home.

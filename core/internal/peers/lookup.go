@@ -116,7 +116,7 @@ func (d *Directory) lookupRelays(ctx context.Context, id string, now int64) (p P
 		if err != nil {
 			return err
 		}
-		known, err = knownRelays(tx, p)
+		known, err = d.knownRelays(tx, p, now)
 		return err
 	})
 	if err != nil {
@@ -140,7 +140,7 @@ func (d *Directory) lookupRelays(ctx context.Context, id string, now int64) (p P
 
 // knownRelays returns the relays of a peer's cached descriptor and the home in its card record.
 // A stale descriptor is good enough, because a lookup is anonymous (04#caching).
-func knownRelays(tx *store.Tx, p Peer) ([]string, error) {
+func (d *Directory) knownRelays(tx *store.Tx, p Peer, now int64) ([]string, error) {
 	var relays []string
 	if p.Agent != nil {
 		relays = slices.Clone(p.Agent.Relays)
@@ -162,7 +162,7 @@ func knownRelays(tx *store.Tx, p Peer) ([]string, error) {
 		return nil, err
 	}
 
-	if p.Agent != nil && HasMoved(p.Agent, bundle) {
+	if p.Agent != nil && HasMoved(p.Agent, bundle) && !d.dropsCard(p.Pin, card, now) {
 		return slices.Insert(relays, 0, bundle.Home), nil
 	}
 	return append(relays, bundle.Home), nil

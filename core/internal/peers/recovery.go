@@ -73,6 +73,22 @@ func (d *Directory) AdoptNewRoot(tx *store.Tx, log *kel.State, published wire.Va
 	return tx.SetPin(id, store.Pin{KEL: state.Raw(), FetchedAt: now})
 }
 
+// dropsCard reports whether log is a recovery that has dropped the key of a stored card.
+func (d *Directory) dropsCard(log *kel.State, card store.Card, now int64) bool {
+	bundle, err := parseJSON(card.Raw)
+	if err != nil {
+		return false // only the card's horizon is stored
+	}
+	events, _ := bundle.Get("kel")
+	signedUnder, err := d.verify.KELs.Verify(events, now)
+	if err != nil {
+		return false
+	}
+
+	outcome, _, err := kel.Reconcile(signedUnder, log)
+	return err == nil && outcome == kel.Recovered
+}
+
 // ClaimSearch allows one search per peer and PIN_REFRESH_INTERVAL_SECONDS. The limit is separate
 // from that of 06#receive-pipeline step 3, so that a search never delays a new signing key.
 func (d *Directory) ClaimSearch(id string, now int64) bool {
