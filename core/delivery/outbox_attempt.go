@@ -18,29 +18,37 @@ import (
 // attempting this message or an earlier one ([ErrNotItsTurn]), not_permitted,
 // identity_unavailable, and those of lookups and relays.
 func (n *Node) Attempt(ctx context.Context, messageID string, now int64) (store.OutboxEntry, error) {
-	r := n.attemptOne(ctx, messageID, now, anyTime)
-	return r.Entry, r.Err
+	result := n.attemptOne(ctx, messageID, now, anyTime)
+	return result.Entry, result.Err
 }
 
 // AttemptDue is like [Node.Attempt], but only for a message that is due or has had no
 // attempt yet. It reports whether a relay accepted the packet. Any other message is
 // returned unchanged, because another process has attempted it meanwhile.
-func (n *Node) AttemptDue(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, taken bool, err error) {
-	r := n.attemptOne(ctx, messageID, now, dueAt(now))
-	return r.Entry, r.Accepted, r.Err
+func (n *Node) AttemptDue(
+	ctx context.Context, messageID string, now int64,
+) (entry store.OutboxEntry, taken bool, err error) {
+	result := n.attemptOne(ctx, messageID, now, dueAt(now))
+	return result.Entry, result.Accepted, result.Err
 }
 
-// attemptOne runs rounds until one has reached the message. If another process makes its
-// first attempt meanwhile, its retry follows the schedule.
+// attemptOne runs rounds until one includes the message. It needs several if earlier messages to
+// the same peer still await their first attempt.
 func (n *Node) attemptOne(ctx context.Context, messageID string, now int64, wanted attemptFilter) Attempted {
 	entry, err := n.viewEntry(ctx, messageID)
 	if err != nil {
 		return Attempted{Err: err}
 	}
-	for ; ; wanted = isFirst {
-		if r := n.round(ctx, []store.Due{{MessageID: messageID, Peer: entry.Peer}}, now, wanted)[0]; r.Done {
-			return r
+
+	messages := []store.Due{{MessageID: messageID, Peer: entry.Peer}}
+	for {
+		result := n.round(ctx, messages, now, wanted)[0]
+		if result.Done {
+			return result
 		}
+
+		// If another process makes the first attempt meanwhile, the retry follows the schedule.
+		wanted = isFirst
 		if n.clock != nil {
 			now = n.clock()
 		}
@@ -60,19 +68,29 @@ func (n *Node) viewEntry(ctx context.Context, messageID string) (entry store.Out
 // with, how many a relay accepted, and the error of the last attempt.
 //
 // Deprecated: Use Endpoint.Transmit of package core, or [Node.AttemptRound].
-func (n *Node) AttemptGroup(ctx context.Context, peer string, messageIDs []string, now int64, clock func() int64) (done, accepted int, err error) {
+func (n *Node) AttemptGroup(
+	ctx context.Context, peer string, messageIDs []string, now int64, clock func() int64,
+) (done, accepted int, err error) {
 	messages := make([]store.Due, len(messageIDs))
 	for i, id := range messageIDs {
 		messages[i] = store.Due{MessageID: id, Peer: peer}
 	}
-	for done < len(messages) && done == accepted && (done == 0 || clock() == now) {
-		end := min(len(messages), done+max(1, n.roundSize(ctx, peer).Entries))
-		for _, r := range n.AttemptRound(ctx, messages[done:end], now) {
-			if !r.Done {
+
+	for done < len(messages) && done == accepted {
+		if done > 0 && clock() != now {
+			break
+		}
+
+		size := max(1, n.roundSize(ctx, peer).Entries)
+		end := min(len(messages), done+size)
+		for _, result := range n.AttemptRound(ctx, messages[done:end], now) {
+			if !result.Done {
 				break
 			}
-			done, err = done+1, r.Err
-			if r.Accepted {
+
+			done++
+			err = result.Err
+			if result.Accepted {
 				accepted++
 			}
 		}
@@ -86,19 +104,24 @@ func (n *Node) AttemptGroup(ctx context.Context, peer string, messageIDs []strin
 // Codes: storage_failed, lock_busy. A failed attempt is recorded in its entry.
 //
 // Deprecated: Use Endpoint.Transmit of package core, or [Node.AttemptRound].
-func (n *Node) AttemptFanOut(ctx context.Context, messages []store.Due, now int64) (peers []string, accepted int, err error) {
+func (n *Node) AttemptFanOut(
+	ctx context.Context, messages []store.Due, now int64,
+) (peers []string, accepted int, err error) {
 	if len(messages) == 0 {
 		return nil, 0, nil
 	}
+
 	results := n.AttemptRound(ctx, messages, now)
-	if !slices.ContainsFunc(results, func(r Attempted) bool { return r.Entry.MessageID != "" }) {
+	roundFailed := !slices.ContainsFunc(results, func(r Attempted) bool { return r.Entry.MessageID != "" })
+	if roundFailed {
 		return nil, 0, results[0].Err
 	}
-	for i, r := range results {
-		if r.Done {
+
+	for i, result := range results {
+		if result.Done {
 			peers = append(peers, messages[i].Peer)
 		}
-		if r.Accepted {
+		if result.Accepted {
 			accepted++
 		}
 	}

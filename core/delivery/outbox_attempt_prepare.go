@@ -34,25 +34,30 @@ type attempt struct {
 
 // recipient is what the packets of a round to one peer share.
 type recipient struct {
-	peer   peers.Peer
-	permit *admission.Permit // the peer's permit, presented to the relay
-	keys   sealingKeys
-	isPeer bool // they encrypt to a peer prekey
+	peer           peers.Peer
+	permit         *admission.Permit // the peer's permit, presented to the relay
+	keys           sealingKeys
+	usesPeerPrekey bool // keys encrypts to a peer prekey, not to the published one
 
-	recovery *packet.Admission // for a retry, or nil
+	recovery *packet.Admission // the recovery data of a retry, or nil
 	renewal  *admission.Permit // the permit in recovery, if it is new
 }
 
+// descriptorFinder sets the peer of an attempt, or fails if the peer has no usable descriptor.
+// It is either [Node.findDescriptor] or [Node.cachedDescriptor].
+type descriptorFinder func(context.Context, *attempt) error
+
 func (a *attempt) isRelayed() bool { return a.Err == nil && a.Relay != "" }
 
-// sharesLookup reports whether a recent lookup that found nothing also fails this attempt. A retry
-// that the owner makes ahead of its time asks again.
+// sharesLookup reports whether the attempt may reuse a recent lookup that found no descriptor.
+// Only the due copies of posts do. A retry that the owner makes early looks the peer up again.
 func (a *attempt) sharesLookup() bool {
-	return isTextCopy(a.entry) && a.entry.NextAttemptAt <= a.now && a.peer.Agent != nil
+	isDue := a.entry.NextAttemptAt <= a.now
+	return isTextCopy(a.entry) && isDue && a.peer.Agent != nil
 }
 
 // prepare fills in the recipient of an attempt.
-func (n *Node) prepare(ctx context.Context, a *attempt, findDescriptor func(context.Context, *attempt) error) error {
+func (n *Node) prepare(ctx context.Context, a *attempt, findDescriptor descriptorFinder) error {
 	if err := n.findAccess(ctx, a, findDescriptor); err != nil {
 		return err
 	}
@@ -62,66 +67,94 @@ func (n *Node) prepare(ctx context.Context, a *attempt, findDescriptor func(cont
 	return n.findKeys(ctx, a)
 }
 
-// findDescriptor is step 1. It refreshes the peer's descriptor if the cached one is
-// unusable, and on every attempt after the first. A link keeps a neighbour's current.
+// findDescriptor is 06#outbox-sender step 1. It refreshes the peer's descriptor if the cached
+// one is unusable, and on every attempt after the first.
 func (n *Node) findDescriptor(ctx context.Context, a *attempt) error {
-	p, err := n.peers.View(ctx, a.entry.Peer, a.now)
+	cached, err := n.peers.View(ctx, a.entry.Peer, a.now)
 	if err != nil {
 		return err
 	}
-	usable := p.Usable(a.now)
-	a.peer = p
+	a.peer = cached
+
+	usable := cached.Usable(a.now)
 	switch {
 	case usable && a.number == 1:
-		a.peer, err = n.withYoungPrekey(ctx, p, a.now)
+		a.peer, err = n.withYoungPrekey(ctx, cached, a.now)
 		return err
-	case usable && n.Linked(ctx, p.ID):
-		return nil
-	case !usable && a.sharesLookup() && n.peers.WasUnknown(p.ID, a.now, unknownSeconds):
-		return peers.OfflineError(p.ID)
+	case usable && n.Linked(ctx, cached.ID):
+		return nil // the link keeps a neighbour's descriptor current
+	case !usable && a.sharesLookup() && n.peers.WasUnknown(cached.ID, a.now, unknownSeconds):
+		return peers.OfflineError(cached.ID)
 	}
-	if a.peer, err = n.peers.Refresh(ctx, p, a.now); err != nil && usable {
-		a.peer, err = n.stillUsable(ctx, p.ID, a.now)
+
+	a.peer, err = n.peers.Refresh(ctx, cached, a.now)
+	if err != nil && usable {
+		a.peer, err = n.stillUsable(ctx, cached.ID, a.now)
 	}
 	return err
 }
 
-// stillUsable returns a peer after a failed refresh of its usable descriptor. The pin may
-// have moved although no relay served a usable descriptor.
+// stillUsable reloads a peer after a failed refresh, and fails unless its cached descriptor is
+// still usable. Even a failed refresh may have advanced the pin beyond that descriptor.
 func (n *Node) stillUsable(ctx context.Context, id string, now int64) (peers.Peer, error) {
-	p, err := n.peers.View(ctx, id, now)
-	if err == nil && !p.Usable(now) {
-		err = fault.New(fault.StalePeerBinding, "the published keys of %s are older than the known ones", id)
+	peer, err := n.peers.View(ctx, id, now)
+	if err != nil {
+		return peer, err
 	}
-	return p, err
+
+	if !peer.Usable(now) {
+		return peer, fault.New(fault.StalePeerBinding, "the published keys of %s are older than the known ones", id)
+	}
+	return peer, nil
 }
 
-// cachedDescriptor is step 1 when no relay is to be asked.
+// cachedDescriptor is 06#outbox-sender step 1 without a lookup.
 func (n *Node) cachedDescriptor(ctx context.Context, a *attempt) (err error) {
-	if a.peer, err = n.peers.View(ctx, a.entry.Peer, a.now); err == nil && !a.peer.Usable(a.now) {
-		err = fault.New(fault.StaleDescriptor, "no current public keys of %s are known", a.entry.Peer)
+	a.peer, err = n.peers.View(ctx, a.entry.Peer, a.now)
+	if err != nil {
+		return err
 	}
-	return err
+
+	if !a.peer.Usable(a.now) {
+		return fault.New(fault.StaleDescriptor, "no current public keys of %s are known", a.entry.Peer)
+	}
+	return nil
 }
 
-// findKeys chooses the keys of step 2. The first attempt encrypts to the held peer prekey
-// if it is young. All other attempts encrypt to the published prekey.
+// findKeys chooses the keys for 06#outbox-sender step 2.
 func (n *Node) findKeys(ctx context.Context, a *attempt) error {
 	return n.store.Update(ctx, func(tx *store.Tx) error {
-		key := a.peer.Agent.Prekey
-		held, err := peers.LoadHeldPrekey(tx, a.peer.ID)
-		if err == nil && a.number == 1 && isYoung(held, a.peer, a.now) {
-			if _, invalid := suite.ParseEncapsulationKey(held.PublicKey); invalid == nil {
-				key, a.isPeer = held.PublicKey, true
-			} else { // 04#peer-prekeys: a key that cannot be encapsulated to is dropped.
-				_, err = peers.DropHeldPrekey(tx, a.peer.ID, held.ID)
-			}
+		key, err := a.choosePrekey(tx)
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			a.keys, err = n.sealingKeys(tx, &peerCache{}, a.peer.ID, key, a.now)
-		}
+
+		a.keys, err = n.sealingKeys(tx, &peerCache{}, a.peer.ID, key, a.now)
 		return err
 	})
+}
+
+// choosePrekey returns the prekey to encrypt to. A first attempt uses the held peer prekey if
+// that is young. All other attempts use the published prekey.
+func (a *attempt) choosePrekey(tx *store.Tx) ([]byte, error) {
+	held, err := peers.LoadHeldPrekey(tx, a.peer.ID)
+	if err != nil {
+		return nil, err
+	}
+
+	published := a.peer.Agent.Prekey
+	if a.number != 1 || !isYoung(held, a.peer, a.now) {
+		return published, nil
+	}
+
+	// 04#peer-prekeys: a key that cannot be encapsulated to is dropped.
+	if _, invalid := suite.ParseEncapsulationKey(held.PublicKey); invalid != nil {
+		_, err := peers.DropHeldPrekey(tx, a.peer.ID, held.ID)
+		return published, err
+	}
+
+	a.usesPeerPrekey = true
+	return held.PublicKey, nil
 }
 
 // findRecoveryData is 05#admission-recovery step 1. Every retry to an admitted peer carries
@@ -131,85 +164,129 @@ func (n *Node) findRecoveryData(ctx context.Context, a *attempt) error {
 	if a.number == 1 || a.peer.State() != admission.Admitted {
 		return nil
 	}
-	var source *descriptor.PublishedAgent
-	var reply *admission.Permit
-	var due bool
+
+	var ownAgent *descriptor.PublishedAgent
+	var issued *admission.Permit
+	var needsRenewal bool
 	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if source, err = n.ownAgent(tx, a.now); err != nil {
+		ownAgent, err = n.ownAgent(tx, a.now)
+		if err != nil {
 			return err
 		}
-		reply, due, err = n.peers.IssuedPermit(tx, a.peer.ID, a.now)
+		issued, needsRenewal, err = n.peers.IssuedPermit(tx, a.peer.ID, a.now)
 		return err
 	})
-	if err != nil || source == nil {
+	if err != nil {
 		return err
 	}
-	if due {
-		if reply, err = n.peers.IssuePermit(a.peer.ID, a.now); err != nil {
+	if ownAgent == nil {
+		return nil
+	}
+
+	if needsRenewal {
+		issued, err = n.peers.IssuePermit(a.peer.ID, a.now)
+		if err != nil {
 			return err
 		}
-		a.renewal = reply
+		a.renewal = issued
 	}
-	a.recovery = &packet.Admission{Proof: a.permit.Value(), Permit: reply.Value(), Source: source.Value()}
+
+	a.recovery = &packet.Admission{
+		Proof:  a.permit.Value(),
+		Permit: issued.Value(),
+		Source: ownAgent.Value(),
+	}
 	return nil
 }
 
-// sealAttempt is step 2 for a prepared attempt. It omits recovery data that does not fit.
+// sealAttempt is 06#outbox-sender step 2 for a prepared attempt. It omits recovery data that
+// does not fit.
 func (n *Node) sealAttempt(a *attempt) (err error) {
-	c := a.content
-	if a.recovery != nil {
-		with := c
-		with.Admission, with.Prekey = a.recovery, make([]byte, wire.PrekeyBytes) // only the key's size matters here
-		if _, err := with.Canonical(); err == nil {
-			c.Admission, a.issued = a.recovery, a.renewal
-		}
+	content := a.content
+	if a.recovery != nil && hasRoomForRecovery(content, a.recovery) {
+		content.Admission = a.recovery
+		a.issued = a.renewal
 	}
-	if a.Packet, err = n.sealWith(a.keys, a.peer.ID, a.entry.MessageID, c); err == nil {
-		a.prekey, a.Permit = a.Packet.Prekey, a.permit.Raw()
+
+	a.Packet, err = n.sealWith(a.keys, a.peer.ID, a.entry.MessageID, content)
+	if err != nil {
+		return err
 	}
-	return err
+
+	a.prekey = a.Packet.Prekey
+	a.Permit = a.permit.Raw()
+	return nil
 }
 
-func (n *Node) viewAccess(ctx context.Context, stage access.Stage, m feature.Message, now int64) (d access.Decision, p peers.Peer, permit *admission.Permit, err error) {
+// hasRoomForRecovery reports whether content stays within the size limit with recovery data added.
+func hasRoomForRecovery(content packet.Content, recovery *packet.Admission) bool {
+	content.Admission = recovery
+	content.Prekey = make([]byte, wire.PrekeyBytes) // only the key's size matters here
+	_, err := content.Canonical()
+	return err == nil
+}
+
+// viewAccess decides from stored state whether a message may go. It also returns the peer and
+// the permit on which the decision rests.
+func (n *Node) viewAccess(
+	ctx context.Context, stage access.Stage, m feature.Message, now int64,
+) (_ access.Decision, peer peers.Peer, permit *admission.Permit, err error) {
+	var facts access.Facts
 	err = n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if p, err = n.peers.Load(tx, m.Peer, now); err != nil {
+		peer, err = n.peers.Load(tx, m.Peer, now)
+		if err != nil {
 			return err
 		}
-		d.Facts, permit, err = n.accessFacts(tx, p, stage, m, now)
+		facts, permit, err = n.accessFacts(tx, peer, stage, m, now)
 		return err
 	})
-	return access.Decide(d.Facts), p, permit, err
+	return access.Decide(facts), peer, permit, err
 }
 
 // findAccess finds the descriptor and the permit of an attempt (06#outbox-sender steps 1 and 3).
 // There is no fallback to the stranger path. A message that may not go stays on its retry schedule.
-func (n *Node) findAccess(ctx context.Context, a *attempt, findDescriptor func(context.Context, *attempt) error) error {
-	m := featureEntry(a.entry, wire.Value{})
-	d, p, permit, err := n.viewAccess(ctx, access.Attempt, m, a.now)
+func (n *Node) findAccess(ctx context.Context, a *attempt, findDescriptor descriptorFinder) error {
+	message := featureEntry(a.entry, wire.Value{})
+	decision, cached, permit, err := n.viewAccess(ctx, access.Attempt, message, a.now)
 	if err != nil {
 		return err
 	}
-	if d.Reason != access.OwnKeyEnded && d.Reason != access.Blocked {
-		if err := findDescriptor(ctx, a); err != nil {
+
+	// No lookup can remove these two obstacles.
+	if decision.Reason == access.OwnKeyEnded || decision.Reason == access.Blocked {
+		return a.applyAccess(decision, permit)
+	}
+
+	if err := findDescriptor(ctx, a); err != nil {
+		return err
+	}
+
+	// A lookup can bring a sealed permit, or a new key that voids the held one.
+	pinChanged := cached.Pin != a.peer.Pin
+	if !decision.Passes || pinChanged {
+		decision, _, permit, err = n.viewAccess(ctx, access.Attempt, message, a.now)
+		if err != nil {
 			return err
 		}
-		// A lookup can bring a sealed permit, or a new key that voids the held one.
-		if !d.Passes || p.Pin != a.peer.Pin {
-			if d, _, permit, err = n.viewAccess(ctx, access.Attempt, m, a.now); err != nil {
-				return err
-			}
-		}
 	}
-	switch {
-	case d.Passes:
+	return a.applyAccess(decision, permit)
+}
+
+// applyAccess gives the attempt its permit if the message may go. Otherwise it sets the
+// attempt's reason and returns the refusal.
+func (a *attempt) applyAccess(decision access.Decision, permit *admission.Permit) error {
+	if decision.Passes {
 		a.permit = permit
 		return nil
-	case d.Reason == access.OwnKeyEnded:
+	}
+
+	switch decision.Reason {
+	case access.OwnKeyEnded:
 		a.reason = ReasonNoIdentity
-	case d.Reason == access.Blocked:
+	case access.Blocked:
 		a.reason = ReasonBlocked
 	default:
 		a.reason = ReasonNoPermit
 	}
-	return d.Err()
+	return decision.Err()
 }

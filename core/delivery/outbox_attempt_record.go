@@ -17,35 +17,32 @@ import (
 // and the home relay refuse the local clock, because the message's seven days would
 // start at the wrong time.
 func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
-	entry, ok, err := tx.Outbox(a.entry.MessageID)
+	entry, found, err := tx.Outbox(a.entry.MessageID)
 	if err != nil {
 		return entry, err
 	}
-	if !ok { // the owner deleted the message during the attempt
+	if !found { // the owner deleted the message during the attempt
 		entry = a.entry
-		entry.State, entry.Abandoned = store.Expired, true
+		entry.State = store.Expired
+		entry.Abandoned = true
 		return entry, nil
 	}
 	if a.stopped {
 		entry.ClaimedUntil = a.now
 		return entry, tx.SetClaim(entry.MessageID, a.now)
 	}
+
 	entry.ClaimedUntil = 0
-	if a.reason == ReasonClock {
-		entry.NextAttemptAt = a.now + clockDelay
-	} else if err := a.count(tx, &entry); err != nil {
-		return entry, err
-	}
-	entry.LastError = string(fault.CodeOf(a.Err))
-	if !entry.Abandoned { // an entry abandoned meanwhile keeps its reason
-		entry.Reason = a.reason
-		if entry.SettledAt == 0 && errors.Is(a.Err, relayerr.ErrFull) {
-			entry.Reason = ReasonRelayFull
+	counts := a.reason != ReasonClock
+	if counts {
+		if err := a.count(tx, &entry); err != nil {
+			return entry, err
 		}
+	} else {
+		entry.NextAttemptAt = a.now + clockDelay
 	}
-	if a.isRelayed() {
-		entry.Relay = a.Relay
-	}
+	a.copyResultTo(&entry)
+
 	if a.Err == nil && a.issued != nil {
 		if err := n.peers.RecordIssued(tx, a.peer.ID, a.issued, a.now); err != nil {
 			return entry, err
@@ -54,73 +51,122 @@ func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 	if err := postponeIfRateLimited(tx, entry.Peer, a.Err, a.now); err != nil {
 		return entry, err
 	}
-	if err := tx.AddAttempt(a.row(entry)); err != nil {
+	if err := a.addToHistory(tx, entry); err != nil {
 		return entry, err
 	}
-	if a.reason != ReasonClock {
+
+	if counts {
 		if err := n.park(tx, a, &entry); err != nil {
 			return entry, err
 		}
 	}
-	var failures []store.RelayFailure // the row names only one relay
-	for _, f := range a.Failures {
-		failures = append(failures, storedFailure(f.Relay, f.Err))
-	}
-	if err := tx.SetRelayFailures(entry.MessageID, a.number, failures); err != nil {
-		return entry, err
-	}
 	return entry, tx.SaveOutbox(entry)
 }
 
-func (a *attempt) count(tx *store.Tx, e *store.OutboxEntry) (err error) {
-	e.Attempts, e.NextAttemptAt = a.number, a.now+nextDelay(a.number, a.Err)
-	e.Prekey, e.PrekeyIsPeer = a.prekey, a.isPeer
+// count adds the attempt to its entry and schedules the next one.
+func (a *attempt) count(tx *store.Tx, entry *store.OutboxEntry) (err error) {
+	entry.Attempts = a.number
+	entry.NextAttemptAt = a.now + nextDelay(a.number, a.Err)
+	entry.Prekey = a.prekey
+	entry.PrekeyIsPeer = a.usesPeerPrekey
+
 	if a.number == 1 {
-		e.FirstAttemptAt, err = a.windowStart(tx)
+		entry.FirstAttemptAt, err = a.windowStart(tx)
 	}
 	return err
 }
 
-// windowStart returns the start of the seven-day retry window for a first attempt. A
-// relay that accepts the packet also confirms the clock. Otherwise the clock may be far
-// behind, and correcting it would expire the message. The window then starts no earlier
-// than this identity's published descriptor, whose time a relay has accepted.
+// windowStart returns the start of the seven-day retry window for a first attempt.
 func (a *attempt) windowStart(tx *store.Tx) (int64, error) {
-	if a.isRelayed() {
+	if a.isRelayed() { // a relay that accepts the packet also confirms the clock
 		return a.now, nil
 	}
+	return lifetimeStart(tx, a.now)
+}
+
+// lifetimeStart returns the time from which a message's lifetime counts. That is now, unless the
+// clock is far behind, in which case correcting it would expire the message. The lifetime then
+// counts from this identity's published descriptor, whose time a relay has accepted.
+func lifetimeStart(tx *store.Tx, now int64) (int64, error) {
 	own, _, err := tx.Own(store.OwnDescriptor)
-	// Each of the two times may be off by the timestamp window.
-	if own.Relay != "" && own.IssuedAt > a.now+2*wire.TimestampWindowSeconds {
-		return own.IssuedAt, err
+	if err != nil {
+		return 0, err
 	}
-	return a.now, err
+
+	// Each of the two times may be off by the timestamp window.
+	clockIsBehind := own.Relay != "" && own.IssuedAt > now+2*wire.TimestampWindowSeconds
+	if clockIsBehind {
+		return own.IssuedAt, nil
+	}
+	return now, nil
+}
+
+// copyResultTo sets the entry's error, relay and reason from the attempt.
+func (a *attempt) copyResultTo(entry *store.OutboxEntry) {
+	entry.LastError = string(fault.CodeOf(a.Err))
+	if a.isRelayed() {
+		entry.Relay = a.Relay
+	}
+
+	switch {
+	case entry.Abandoned:
+		// An entry that was abandoned during the attempt keeps its reason.
+	case entry.SettledAt == 0 && errors.Is(a.Err, relayerr.ErrFull):
+		entry.Reason = ReasonRelayFull
+	default:
+		entry.Reason = a.reason
+	}
+}
+
+// addToHistory stores the attempt's row, which names one relay, and the failure at each relay.
+func (a *attempt) addToHistory(tx *store.Tx, entry store.OutboxEntry) error {
+	if err := tx.AddAttempt(a.row(entry)); err != nil {
+		return err
+	}
+
+	var failures []store.RelayFailure
+	for _, failure := range a.Failures {
+		failures = append(failures, storedFailure(failure.Relay, failure.Err))
+	}
+	return tx.SetRelayFailures(entry.MessageID, a.number, failures)
 }
 
 // row returns the history row of an attempt, given the updated entry. The next attempt
 // replaces the row of one that was not counted.
-func (a *attempt) row(e store.OutboxEntry) store.Attempt {
+func (a *attempt) row(entry store.OutboxEntry) store.Attempt {
 	row := store.Attempt{
-		MessageID: e.MessageID, Number: a.number, At: a.now, Relay: a.Relay, Code: e.LastError,
-		Prekey: a.prekey, PrekeyIsPeer: a.isPeer, NextAttemptAt: e.NextAttemptAt,
+		MessageID:     entry.MessageID,
+		Number:        a.number,
+		At:            a.now,
+		Relay:         a.Relay,
+		Code:          entry.LastError,
+		Prekey:        a.prekey,
+		PrekeyIsPeer:  a.usesPeerPrekey,
+		NextAttemptAt: entry.NextAttemptAt,
 	}
+
 	if a.permit != nil {
 		row.PermitExpiresAt = a.permit.ExpiresAt
 	}
 	if a.Relay != "" {
-		f := storedFailure(a.Relay, a.Err)
-		row.Status, row.RemoteCode = f.Status, f.RemoteCode
+		failure := storedFailure(a.Relay, a.Err)
+		row.Status = failure.Status
+		row.RemoteCode = failure.RemoteCode
 	}
 	return row
 }
 
+// storedFailure returns the parts of a relay's error that the history keeps.
 func storedFailure(relay string, err error) store.RelayFailure {
 	stored := store.RelayFailure{Relay: relay, Code: string(fault.CodeOf(err))}
-	if f, ok := errors.AsType[*fault.Error](err); ok {
-		stored.Status = f.Status
-		if isCode(f.Remote) {
-			stored.RemoteCode = f.Remote
-		}
+	failure, ok := errors.AsType[*fault.Error](err)
+	if !ok {
+		return stored
+	}
+
+	stored.Status = failure.Status
+	if isCode(failure.Remote) {
+		stored.RemoteCode = failure.Remote
 	}
 	return stored
 }

@@ -27,30 +27,41 @@ func isYoung(held prekey.Held, p peers.Peer, now int64) bool {
 
 // needsYoungPrekey reports whether a first attempt should look up a peer whose descriptor is
 // usable, because neither the descriptor nor the held prekey is young.
-func (n *Node) needsYoungPrekey(ctx context.Context, p peers.Peer, now int64) (bool, error) {
-	if now-p.Agent.IssuedAt < youngSeconds || n.rechecks.IsRecent(p.ID, now, recheckSeconds) || n.Linked(ctx, p.ID) {
+func (n *Node) needsYoungPrekey(ctx context.Context, peer peers.Peer, now int64) (bool, error) {
+	descriptorIsYoung := now-peer.Agent.IssuedAt < youngSeconds
+	if descriptorIsYoung || n.rechecks.IsRecent(peer.ID, now, recheckSeconds) || n.Linked(ctx, peer.ID) {
 		return false, nil
 	}
+
 	var held prekey.Held
 	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
-		held, err = peers.LoadHeldPrekey(tx, p.ID)
+		held, err = peers.LoadHeldPrekey(tx, peer.ID)
 		return err
 	})
-	return err == nil && !isYoung(held, p, now), err
+	if err != nil {
+		return false, err
+	}
+	return !isYoung(held, peer, now), nil
 }
 
 // withYoungPrekey returns the peer of a first attempt, after a lookup if it needs one. If no
-// relay responds soon, the cached descriptor serves.
-func (n *Node) withYoungPrekey(ctx context.Context, p peers.Peer, now int64) (peers.Peer, error) {
-	if needed, err := n.needsYoungPrekey(ctx, p, now); !needed {
-		return p, err
-	}
-	limited, cancel := progress.WithTimeout(ctx, SlowRelay)
-	defer cancel()
-	refreshed, err := n.peers.Refresh(limited, p, now)
+// relay responds within [SlowRelay], the attempt uses the cached descriptor.
+func (n *Node) withYoungPrekey(ctx context.Context, peer peers.Peer, now int64) (peers.Peer, error) {
+	needsLookup, err := n.needsYoungPrekey(ctx, peer, now)
 	if err != nil {
-		return n.stillUsable(ctx, p.ID, now)
+		return peer, err
 	}
-	n.rechecks.Add(p.ID, now)
+	if !needsLookup {
+		return peer, nil
+	}
+
+	lookupCtx, cancel := progress.WithTimeout(ctx, SlowRelay)
+	defer cancel()
+	refreshed, err := n.peers.Refresh(lookupCtx, peer, now)
+	if err != nil {
+		return n.stillUsable(ctx, peer.ID, now)
+	}
+
+	n.rechecks.Add(peer.ID, now)
 	return refreshed, nil
 }

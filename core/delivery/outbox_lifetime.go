@@ -45,22 +45,24 @@ func (n *Node) SetPostLifetime(seconds int64) {
 	n.postLifetime.Store(min(max(seconds, 0), MaxLifetime))
 }
 
-// defaultDeadline returns the Deadline of a message without its own lifetime, or 0. A clock
-// that is far behind must not shorten it, so it counts from no earlier than this identity's
-// descriptor, whose time a relay has accepted.
+// defaultDeadline returns the Deadline of a message without its own lifetime, or 0 if the
+// protocol's seven days apply.
 func (n *Node) defaultDeadline(tx *store.Tx, e store.OutboxEntry, now int64) (int64, error) {
 	lifetime := n.lifetime.Load()
 	if isTextCopy(e) {
 		lifetime = cmp.Or(n.postLifetime.Load(), MaxLifetime)
 	}
-	if lifetime == 0 || LongestLifetime(e.Type) != MaxLifetime {
+
+	isTextOrFile := LongestLifetime(e.Type) == MaxLifetime
+	if lifetime == 0 || !isTextOrFile {
 		return 0, nil
 	}
-	own, _, err := tx.Own(store.OwnDescriptor)
-	if own.Relay != "" && own.IssuedAt > now+2*wire.TimestampWindowSeconds {
-		now = own.IssuedAt
+
+	start, err := lifetimeStart(tx, now)
+	if err != nil {
+		return 0, err
 	}
-	return now + lifetime, err
+	return start + lifetime, nil
 }
 
 // Revive queues an expired message again under the same ID, with the default lifetime. A
@@ -76,97 +78,134 @@ func (n *Node) Revive(ctx context.Context, messageID string, now int64) (entry s
 	if err != nil {
 		return entry, err
 	}
+
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if entry, err = findEntry(tx, messageID); err != nil {
+		entry, err = findEntry(tx, messageID)
+		if err != nil {
 			return err
 		}
-		if expire(&entry, now) {
-			err = tx.SaveOutbox(entry)
+		if justExpired := expire(&entry, now); justExpired {
+			if err := tx.SaveOutbox(entry); err != nil {
+				return err
+			}
 		}
-		if err != nil || !n.mayResend(entry) && (entry.State != store.Expired || entry.Abandoned) {
-			return err
+
+		ranOutOfTime := entry.State == store.Expired && !entry.Abandoned
+		if !ranOutOfTime && !n.mayResend(entry) {
+			return nil
 		}
-		if err := n.features.Decide(tx, subjectOf(entry), feature.Retry, now); err != nil {
-			return err
-		}
-		if err := n.reopenFile(tx, entry); err != nil {
-			return err
-		}
-		if err := n.mayRevive(tx, entry, inFile, now); err != nil {
-			return err
-		}
-		if entry.Deadline, err = n.defaultDeadline(tx, entry, now); err != nil {
-			return err
-		}
-		if entry.Attempts > 0 {
-			entry.FirstAttemptAt = now
-		}
-		if err := tx.SetDeadline(messageID, entry.Deadline); err != nil {
-			return err
-		}
-		return requeue(tx, &entry, now)
+		return n.reviveEntry(tx, &entry, inFile, now)
 	})
 	return entry, n.noteDenial(ctx, entry.Peer, err, now)
 }
 
-// searchExpiredFile returns the search of a message's file. If the policy needs the result,
-// it reads the file now, before Revive takes the write lock.
+// reviveEntry checks a settled entry like a new message, and queues it with a new lifetime.
+func (n *Node) reviveEntry(tx *store.Tx, entry *store.OutboxEntry, inFile secretSearch, now int64) error {
+	if err := n.features.Decide(tx, subjectOf(*entry), feature.Retry, now); err != nil {
+		return err
+	}
+	if err := n.reopenFile(tx, *entry); err != nil {
+		return err
+	}
+	if err := n.mayRevive(tx, *entry, inFile, now); err != nil {
+		return err
+	}
+
+	deadline, err := n.defaultDeadline(tx, *entry, now)
+	if err != nil {
+		return err
+	}
+	entry.Deadline = deadline
+	if entry.Attempts > 0 {
+		entry.FirstAttemptAt = now
+	}
+
+	if err := tx.SetDeadline(entry.MessageID, deadline); err != nil {
+		return err
+	}
+	return requeue(tx, entry, now)
+}
+
+// searchExpiredFile returns the search for secrets in a message's file. If the policy needs the
+// result, it reads the file now, before Revive takes the write lock.
 func (n *Node) searchExpiredFile(ctx context.Context, messageID string, now int64) (search secretSearch, err error) {
 	search = noSecret
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		e, err := findEntry(tx, messageID)
-		if err != nil || e.Type != file.ID {
+		entry, err := findEntry(tx, messageID)
+		if err != nil {
 			return err
 		}
-		f, _, err := tx.SentFile(e.Peer, e.MessageID)
-		if search = searchFile(ctx, n.store, f); err == nil && AsOf(e, now).State == store.Expired {
-			_, _ = n.judgeOutgoing(tx, subjectOf(e), search, now) // mayRevive decides
+		if entry.Type != file.ID {
+			return nil
 		}
-		return err
+
+		sent, _, err := tx.SentFile(entry.Peer, entry.MessageID)
+		if err != nil {
+			return err
+		}
+		search = searchFile(ctx, n.store, sent)
+
+		// This call only runs the search, which keeps its result. mayRevive makes the decision.
+		if AsOf(entry, now).State == store.Expired {
+			_, _ = n.judgeOutgoing(tx, subjectOf(entry), search, now)
+		}
+		return nil
 	})
 	return search, err
 }
 
 // mayRevive applies the checks of a new message. The message is not held again, because
 // the peer may have it, and a denial promises that a message has never left.
-func (n *Node) mayRevive(tx *store.Tx, e store.OutboxEntry, inFile secretSearch, now int64) error {
-	if _, governed := n.profiles.Rule(e.Type); governed {
-		return fault.New(fault.InvalidArgument, "message %s cannot be retried: it has expired, and its thread may have moved on", e.MessageID)
+func (n *Node) mayRevive(tx *store.Tx, entry store.OutboxEntry, inFile secretSearch, now int64) error {
+	if _, governed := n.profiles.Rule(entry.Type); governed {
+		return fault.New(fault.InvalidArgument,
+			"message %s cannot be retried: it has expired, and its thread may have moved on", entry.MessageID)
 	}
-	if e.Restored && now > e.CreatedAt+MaxLifetime { // see deletedRetention
-		return fault.New(fault.InvalidArgument, "message %s cannot be retried: it may have been delivered since the backup, and the peer would no longer recognise a repeat", e.MessageID)
+
+	peerMayHaveForgotten := now > entry.CreatedAt+MaxLifetime // see deletedRetention
+	if entry.Restored && peerMayHaveForgotten {
+		return fault.New(fault.InvalidArgument,
+			"message %s cannot be retried: it may have been delivered since the backup, "+
+				"and the peer would no longer recognise a repeat", entry.MessageID)
 	}
-	content, err := StoredContent(e)
+
+	content, err := StoredContent(entry)
 	if err != nil {
 		return err
 	}
-	if err := n.passSearched(tx, subjectOf(e), searchMessage(e.ThreadID, content.Body, inFile), now); err != nil {
+
+	search := searchMessage(entry.ThreadID, content.Body, inFile)
+	if err := n.passSearched(tx, subjectOf(entry), search, now); err != nil {
 		return err
 	}
-	return n.mayEnqueue(tx, e, content.Body, now)
+	return n.mayEnqueue(tx, entry, content.Body, now)
 }
 
 // reopenFile makes the unconfirmed parts of an expired file unsent again. The recipient
 // keeps those that it has confirmed. Other entries need nothing.
-func (n *Node) reopenFile(tx *store.Tx, e store.OutboxEntry) error {
-	if e.Type != file.ID {
+func (n *Node) reopenFile(tx *store.Tx, entry store.OutboxEntry) error {
+	if entry.Type != file.ID {
 		return nil
 	}
-	f, _, err := tx.SentFile(e.Peer, e.MessageID)
+
+	sent, _, err := tx.SentFile(entry.Peer, entry.MessageID)
 	if err != nil {
 		return err
 	}
-	if f.State != transfer.Expired || !n.canReadCopy(f) {
-		return fault.New(fault.InvalidArgument, "message %s cannot be queued again: the copy of its file is no longer stored", e.MessageID)
+	if sent.State != transfer.Expired || !n.canReadCopy(sent) {
+		return fault.New(fault.InvalidArgument,
+			"message %s cannot be queued again: the copy of its file is no longer stored", entry.MessageID)
 	}
-	f.State, f.Setbacks = transfer.Next(f.State, transfer.Retried), 0
-	if f.Source != nil {
-		f.Source.Lost = 0
+
+	sent.State = transfer.Next(sent.State, transfer.Retried)
+	sent.Setbacks = 0
+	if sent.Source != nil {
+		sent.Source.Lost = 0
+		if sent.Way == transfer.ByUpload { // its offer has not succeeded in a whole lifetime
+			sent.Way = transfer.ByParts
+		}
 	}
-	if f.Way == transfer.ByUpload && f.Source != nil { // its offer has not succeeded in a whole lifetime
-		f.Way = transfer.ByParts
-	}
-	return tx.SaveFile(f)
+	return tx.SaveFile(sent)
 }
 
 // canReadCopy reports whether a file's copy opens. It is missing after a restore.
@@ -174,6 +213,10 @@ func (n *Node) canReadCopy(f store.File) bool {
 	if f.Size == 0 {
 		return f.Damaged == nil
 	}
+
 	blob, err := n.store.OpenBlob(f)
-	return err == nil && blob.Close() == nil
+	if err != nil {
+		return false
+	}
+	return blob.Close() == nil
 }

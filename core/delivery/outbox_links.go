@@ -44,10 +44,16 @@ func (l Links) send(ctx context.Context, packets []*packet.Packet) (queued int) 
 	if l.SendAll != nil {
 		return l.SendAll(ctx, packets)
 	}
-	for l.Send != nil && queued < len(packets) && l.Send(ctx, packets[queued]) {
-		queued++
+	if l.Send == nil {
+		return 0
 	}
-	return queued
+
+	for i, p := range packets {
+		if !l.Send(ctx, p) {
+			return i
+		}
+	}
+	return len(packets)
 }
 
 // Linked reports whether there is a direct link to a peer.
@@ -57,13 +63,27 @@ func (n *Node) Linked(ctx context.Context, aceID string) bool {
 
 // Find is [Node.Lookup], except that a neighbour's descriptor comes from its link.
 func (n *Node) Find(ctx context.Context, id string, now int64) (found Found, linked bool, err error) {
-	if published, err := wire.Parse(n.links.neighbour(ctx, id), wire.MaxJSONDepth); err == nil {
-		if found, err := n.ImportAgent(ctx, published, now); err == nil && found.Agent.ACEID == id {
-			return found, true, nil
-		}
+	if found, ok := n.importNeighbour(ctx, id, now); ok {
+		return found, true, nil
 	}
+
 	found, err = n.Lookup(ctx, id, now)
 	return found, false, err
+}
+
+// importNeighbour imports the descriptor that a peer presented on its link. It reports false if
+// there is no link, or if the descriptor is invalid or belongs to another identity.
+func (n *Node) importNeighbour(ctx context.Context, id string, now int64) (Found, bool) {
+	published, err := wire.Parse(n.links.neighbour(ctx, id), wire.MaxJSONDepth)
+	if err != nil {
+		return Found{}, false
+	}
+
+	found, err := n.ImportAgent(ctx, published, now)
+	if err != nil {
+		return Found{}, false
+	}
+	return found, found.Agent.ACEID == id
 }
 
 // SendPending sends a neighbour new packets of the pending messages to it that have had
@@ -75,26 +95,37 @@ func (n *Node) SendPending(ctx context.Context, peer string, clock func() int64)
 		ids, err = tx.OutboxAttempted(peer)
 		return err
 	})
-	var sent []string // not known to be settled
+	if err != nil {
+		return err
+	}
+
+	var inFlight []string // the messages that may still await their receipt, oldest first
 	for _, id := range ids {
-		u, err := n.Reseal(ctx, id, clock())
+		resealed, err := n.Reseal(ctx, id, clock())
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if err != nil {
 			continue // the message's next attempt records the reason
 		}
+
 		// Receipts pace the sending, so that the link keeps room for other packets.
-		if len(sent) == sendPendingWindow {
-			route.Await(ctx, route.LinkHeadStart, n.isSettled(sent[0]))
-			sent = sent[1:]
+		if len(inFlight) == sendPendingWindow {
+			route.Await(ctx, route.LinkHeadStart, n.isSettled(inFlight[0]))
+			inFlight = inFlight[1:]
 		}
-		for ; n.links.send(ctx, []*packet.Packet{u.Packet}) == 0; sent = sent[1:] {
-			if len(sent) == 0 || !route.Await(ctx, sendPendingTimeout, n.isSettled(sent[0])) {
+
+		// While the link is full, wait for the oldest receipt and try again.
+		for n.links.send(ctx, []*packet.Packet{resealed.Packet}) == 0 {
+			if len(inFlight) == 0 {
 				return nil
 			}
+			if !route.Await(ctx, sendPendingTimeout, n.isSettled(inFlight[0])) {
+				return nil
+			}
+			inFlight = inFlight[1:]
 		}
-		sent = append(sent, id)
+		inFlight = append(inFlight, id)
 	}
-	return err
+	return nil
 }

@@ -29,7 +29,7 @@ func (n *Node) unpostedOf(a *attempt) Unposted {
 		Packet:             a.Packet,
 		Governed:           governed,
 		Type:               a.content.Type,
-		PeerPrekey:         a.isPeer,
+		PeerPrekey:         a.usesPeerPrekey,
 		BodyBytes:          len(a.content.Body.Canonical()),
 		DescriptorIssuedAt: a.peer.Agent.IssuedAt,
 	}
@@ -47,13 +47,18 @@ func (n *Node) Reseal(ctx context.Context, messageID string, now int64) (Unposte
 	if err != nil {
 		return Unposted{}, err
 	}
-	if entry.Attempts == 0 || AsOf(entry, now).State != store.Pending {
+
+	awaitsRetry := entry.Attempts > 0 && AsOf(entry, now).State == store.Pending
+	if !awaitsRetry {
 		return Unposted{}, fault.New(fault.InvalidArgument, "message %s is not waiting for a retry", messageID)
 	}
-	a := &attempt{entry: entry, number: entry.Attempts + 1, now: now}
-	if a.content, err = n.contentToSend(ctx, a.entry); err != nil {
+
+	content, err := n.contentToSend(ctx, entry)
+	if err != nil {
 		return Unposted{}, err
 	}
+
+	a := &attempt{entry: entry, number: entry.Attempts + 1, now: now, content: content}
 	if err := n.prepare(ctx, a, n.cachedDescriptor); err != nil {
 		return Unposted{}, err
 	}

@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"errors"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -35,69 +34,96 @@ func isTextCopy(e store.OutboxEntry) bool {
 	return isPost && e.Type == profile.TextType
 }
 
-// park updates the absence of a peer after the counted attempt of e, and parks e if another
-// copy is the probe. The caller saves e.
-func (n *Node) park(tx *store.Tx, a *attempt, e *store.OutboxEntry) error {
-	if e.State != store.Pending || !isTextCopy(*e) {
+// park updates the absence of a peer after a counted attempt, and parks the attempt's entry if
+// another copy is the probe. The caller saves the entry.
+func (n *Node) park(tx *store.Tx, a *attempt, entry *store.OutboxEntry) error {
+	if entry.State != store.Pending || !isTextCopy(*entry) {
 		return nil
 	}
-	peer, err := tx.AbsentPeer(e.Peer)
+
+	absence, err := tx.AbsentPeer(entry.Peer)
 	if err != nil {
 		return err
 	}
-	silent := a.now-max(e.FirstAttemptAt, peer.ResumedAt) >= silenceSeconds
-	switch {
-	case a.isRelayed() && peer.Probe == "" && silent:
-		peer.Probe = e.MessageID
-		oldest, err := tx.ParkRelayedCopies(peer, max(peer.ResumedAt, a.now-freshSeconds), a.now)
-		if err != nil {
-			return err
+	receiptIsOverdue := a.now-max(entry.FirstAttemptAt, absence.ResumedAt) >= silenceSeconds
+
+	if a.isRelayed() {
+		isAbsent := absence.Probe != ""
+		switch {
+		case !isAbsent && receiptIsOverdue:
+			absence.Probe = entry.MessageID
+			return parkRelayed(tx, absence, a.now)
+		case isAbsent && a.now >= absence.FreshUntil: // the parked copies need new packets
+			return n.resume(tx, absence, a.now)
+		case isAbsent && absence.Probe != entry.MessageID:
+			entry.NextAttemptAt = store.Parked
 		}
-		peer.FreshUntil = oldest + freshSeconds
-		return tx.SetAbsentPeer(peer)
-	case a.isRelayed() && peer.Probe != "" && a.now >= peer.FreshUntil:
-		return n.resume(tx, peer, a.now)
-	case a.isRelayed() && peer.Probe != "" && peer.Probe != e.MessageID:
-		e.NextAttemptAt = store.Parked
-	case errors.Is(a.Err, fault.UnknownPeer), relayerr.Remote(a.Err) == string(relayapi.RecipientInboxFull):
-		return parkUnsent(tx, peer, e, a.now, a.now)
-	case silent && stopsEveryCopy(a.Err):
-		return parkUnsent(tx, peer, e, a.now-silenceSeconds, a.now)
+		return nil
+	}
+
+	queueIsFull := relayerr.Remote(a.Err) == string(relayapi.RecipientInboxFull)
+	switch {
+	case errors.Is(a.Err, fault.UnknownPeer) || queueIsFull:
+		return parkUnsent(tx, absence, entry, a.now, a.now)
+	case receiptIsOverdue && stopsEveryCopy(a.Err):
+		return parkUnsent(tx, absence, entry, a.now-silenceSeconds, a.now)
 	}
 	return nil
 }
 
-// stopsEveryCopy reports whether the failure of an attempt does not depend on its message. A rate
-// limit has its own delay.
+// parkRelayed begins a peer's absence. It parks the copies, other than the probe, of which a
+// relay holds a recent packet.
+func parkRelayed(tx *store.Tx, absence store.AbsentPeer, now int64) error {
+	relayedSince := max(absence.ResumedAt, now-freshSeconds)
+	oldestPacketAt, err := tx.ParkRelayedCopies(absence, relayedSince, now)
+	if err != nil {
+		return err
+	}
+
+	absence.FreshUntil = oldestPacketAt + freshSeconds
+	return tx.SetAbsentPeer(absence)
+}
+
+// stopsEveryCopy reports whether the peer's other copies would fail with the same error. A rate
+// limit does not count, because it has its own delay.
 func stopsEveryCopy(err error) bool {
-	return errors.Is(err, fault.NotPermitted) || fault.CodeOf(err).Category() == fault.Transient && !IsRateLimit(err)
+	isOutage := fault.CodeOf(err).Category() == fault.Transient && !IsRateLimit(err)
+	return isOutage || errors.Is(err, fault.NotPermitted)
 }
 
 // parkUnsent parks a copy whose attempt has failed, or makes it the probe. After a retry, it also
-// parks the other due copies that were first attempted at or before started.
-func parkUnsent(tx *store.Tx, peer store.AbsentPeer, e *store.OutboxEntry, started, now int64) (err error) {
-	wasProbe := peer.Probe == e.MessageID
-	if peer.Probe = cmp.Or(peer.Probe, e.MessageID); peer.Probe != e.MessageID {
-		e.NextAttemptAt = store.Parked
+// parks the other due copies that were first attempted at or before startedBy.
+func parkUnsent(tx *store.Tx, absence store.AbsentPeer, entry *store.OutboxEntry, startedBy, now int64) (err error) {
+	wasProbe := absence.Probe == entry.MessageID
+	if absence.Probe == "" {
+		absence.Probe = entry.MessageID
+	} else if !wasProbe {
+		entry.NextAttemptAt = store.Parked
 	}
-	var others int64
-	if e.Attempts > 1 {
-		others, err = tx.ParkCopies(peer, started, now)
+
+	var othersParked int64
+	if entry.Attempts > 1 {
+		othersParked, err = tx.ParkCopies(absence, startedBy, now)
+		if err != nil {
+			return err
+		}
 	}
-	if err != nil || wasProbe && others == 0 {
-		return err
+	if wasProbe && othersParked == 0 {
+		return nil // the absence is unchanged
 	}
-	peer.FreshUntil = 0
-	return tx.SetAbsentPeer(peer)
+
+	// A parked copy may now lack a packet at the relay, so the next accepted copy resumes them all.
+	absence.FreshUntil = 0
+	return tx.SetAbsentPeer(absence)
 }
 
 // resume ends the absence of a peer, and makes its copies due.
-func (n *Node) resume(tx *store.Tx, peer store.AbsentPeer, now int64) error {
+func (n *Node) resume(tx *store.Tx, absence store.AbsentPeer, now int64) error {
 	n.resumed.Add(1)
-	if err := tx.ResumeCopies(peer, now); err != nil {
+	if err := tx.ResumeCopies(absence, now); err != nil {
 		return err
 	}
-	return tx.SetAbsentPeer(store.AbsentPeer{Peer: peer.Peer, ResumedAt: now})
+	return tx.SetAbsentPeer(store.AbsentPeer{Peer: absence.Peer, ResumedAt: now})
 }
 
 // Resumed returns a number that grows whenever waiting messages become due ahead of their
@@ -106,30 +132,40 @@ func (n *Node) Resumed() int64 { return n.resumed.Load() }
 
 // noteReturn resumes the copies for a peer who has sent a new packet or a sealed permit.
 func (n *Node) noteReturn(tx *store.Tx, id string, now int64) error {
-	peer, err := tx.AbsentPeer(id)
-	if err != nil || peer.Probe == "" {
+	absence, err := tx.AbsentPeer(id)
+	if err != nil {
 		return err
 	}
+	if absence.Probe == "" {
+		return nil // the peer was not absent
+	}
+
 	n.peers.ForgetUnknown(id)
 	n.features.SendSoon(id)
-	return n.resume(tx, peer, now)
+	return n.resume(tx, absence, now)
 }
 
 // replaceProbes resumes the copies whose probe has expired, or was stopped or deleted. The next
 // attempt chooses another probe.
 func (n *Node) replaceProbes(tx *store.Tx, now int64) error {
-	peers, err := tx.PeersWithoutProbe()
-	for _, peer := range peers {
-		var a store.AbsentPeer
-		if a, err = tx.AbsentPeer(peer); err == nil {
-			err = tx.ResumeCopies(a, now)
-		}
-		if err == nil { // the peer has not returned, so ResumedAt stays
-			err = tx.SetAbsentPeer(store.AbsentPeer{Peer: peer, ResumedAt: a.ResumedAt})
-		}
+	ids, err := tx.PeersWithoutProbe()
+	if err != nil {
+		return err
+	}
+
+	for _, id := range ids {
+		absence, err := tx.AbsentPeer(id)
 		if err != nil {
-			break
+			return err
+		}
+		if err := tx.ResumeCopies(absence, now); err != nil {
+			return err
+		}
+
+		// The peer has not returned, so ResumedAt stays.
+		if err := tx.SetAbsentPeer(store.AbsentPeer{Peer: id, ResumedAt: absence.ResumedAt}); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

@@ -34,56 +34,87 @@ type Message struct {
 // the lookup fails; not_permitted without a valid permit from the peer; thread_busy;
 // and those of the type's profile rule.
 func (n *Node) Enqueue(ctx context.Context, m Message, now int64) (store.OutboxEntry, error) {
-	r := n.EnqueueAll(ctx, []Message{m}, now)[0]
-	return r.Entry, r.Err
+	result := n.EnqueueAll(ctx, []Message{m}, now)[0]
+	return result.Entry, result.Err
 }
 
 // judgeEntry returns the earlier entry with the same RequestID, if there is one.
-// Otherwise it returns entry with the policy applied.
-func (n *Node) judgeEntry(tx *store.Tx, entry store.OutboxEntry, search secretSearch, now int64) (_ store.OutboxEntry, isNew bool, err error) {
-	earlier, ok, err := tx.OutboxByRequest(entry.Peer, entry.RequestID)
-	switch {
-	case err != nil:
+// Otherwise it returns entry with its deadline set and the policy applied. It stores nothing.
+func (n *Node) judgeEntry(
+	tx *store.Tx, entry store.OutboxEntry, search secretSearch, now int64,
+) (_ store.OutboxEntry, isNew bool, err error) {
+	earlier, isRepeat, err := tx.OutboxByRequest(entry.Peer, entry.RequestID)
+	if err != nil {
 		return store.OutboxEntry{}, false, err
-	case ok && earlier.Damaged != nil: // its content cannot be compared
-		return store.OutboxEntry{}, false, earlier.Damaged
-	case ok && !bytes.Equal(earlier.Content, entry.Content):
-		// The sender repeats what it wrote, which the owner may have edited since.
-		review, err := tx.Review(earlier.Peer, earlier.MessageID)
-		if err != nil || bytes.Equal(review.Original, entry.Content) {
-			return earlier, false, err
+	}
+	if isRepeat {
+		if err := checkSameContent(tx, earlier, entry); err != nil {
+			return store.OutboxEntry{}, false, err
 		}
-		return store.OutboxEntry{}, false, errOtherContent(entry.RequestID, earlier.MessageID)
-	case ok:
 		return earlier, false, nil
 	}
+
 	if entry.Deadline == 0 {
-		if entry.Deadline, err = n.defaultDeadline(tx, entry, now); err != nil {
+		entry.Deadline, err = n.defaultDeadline(tx, entry, now)
+		if err != nil {
 			return store.OutboxEntry{}, false, err
 		}
 	}
+
 	entry, err = n.underPolicy(tx, entry, search, now)
-	return entry, err == nil, err
+	if err != nil {
+		return entry, false, err
+	}
+	return entry, true, nil
+}
+
+// checkSameContent fails unless a message that repeats a request ID also repeats its content.
+func checkSameContent(tx *store.Tx, earlier, repeat store.OutboxEntry) error {
+	if earlier.Damaged != nil { // its content cannot be compared
+		return earlier.Damaged
+	}
+	if bytes.Equal(earlier.Content, repeat.Content) {
+		return nil
+	}
+
+	// The sender repeats what it wrote, which the owner may have edited since.
+	review, err := tx.Review(earlier.Peer, earlier.MessageID)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(review.Original, repeat.Content) {
+		return errOtherContent(repeat.RequestID, earlier.MessageID)
+	}
+	return nil
 }
 
 // ensureDescribed looks up a peer if no descriptor is cached. An expired or stale
 // descriptor is enough to enqueue (06#outbox-sender).
 func (n *Node) ensureDescribed(ctx context.Context, id string, now int64) error {
-	p, err := n.peers.View(ctx, id, now)
-	if err == nil && p.Agent == nil {
-		_, err = n.Lookup(ctx, id, now)
+	peer, err := n.peers.View(ctx, id, now)
+	if err != nil {
+		return err
 	}
+	if peer.Agent != nil {
+		return nil
+	}
+
+	_, err = n.Lookup(ctx, id, now)
 	return err
 }
 
+// enqueue checks and stores a new entry. The caller has applied the policy.
 func (n *Node) enqueue(tx *store.Tx, entry store.OutboxEntry, body wire.Value, now int64) error {
 	if err := n.mayEnqueue(tx, entry, body, now); err != nil {
 		return err
 	}
-	err := n.features.Enqueue(tx, featureEntry(entry, body), string(n.policy().Sender), now, func() error { return tx.AddOutbox(entry) })
-	if err != nil {
+
+	author := string(n.policy().Sender)
+	save := func() error { return tx.AddOutbox(entry) }
+	if err := n.features.Enqueue(tx, featureEntry(entry, body), author, now, save); err != nil {
 		return err
 	}
+
 	// The message is counted last, because a feature may exempt it from a chain of replies.
 	return n.recordSender(tx, entry, now)
 }
@@ -106,12 +137,14 @@ func (n *Node) content(m Message) ([]byte, error) {
 	return n.encodeContent(m)
 }
 
-// encodeContent is content without the check of the recipient.
+// encodeContent is [Node.content] without the check of the recipient.
 func (n *Node) encodeContent(m Message) ([]byte, error) {
-	if longest := LongestLifetime(m.Type); m.Lifetime < 0 || m.Lifetime > longest {
+	longest := LongestLifetime(m.Type)
+	if m.Lifetime < 0 || m.Lifetime > longest {
 		return nil, fault.New(fault.InvalidArgument, "the lifetime must be 0 to %d seconds, not %d", longest, m.Lifetime)
 	}
-	message, ok := n.profiles.Type(m.Type)
+
+	installed, ok := n.profiles.Type(m.Type)
 	if !ok {
 		return nil, fault.New(fault.UnsupportedSchema, "message type %.80q is not installed", m.Type)
 	}
@@ -121,17 +154,26 @@ func (n *Node) encodeContent(m Message) ([]byte, error) {
 	if isCore(m.Type) {
 		return nil, fault.New(fault.InvalidArgument, "%s never goes through the outbox", m.Type)
 	}
-	if err := message.Schema.Match(m.Body); err != nil {
+
+	if err := installed.Schema.Match(m.Body); err != nil {
 		return nil, fault.Wrapf(fault.InvalidBody, err, "body")
 	}
 	if m.ThreadID != "" && !wire.IsThreadID(m.ThreadID) {
 		return nil, fault.New(fault.InvalidArgument, "thread ID %.80q is malformed", m.ThreadID)
 	}
-	c := packet.Content{Type: m.Type, SchemaDigest: message.Digest, ThreadID: m.ThreadID, Body: m.Body, Prekey: make([]byte, wire.PrekeyBytes)}
-	if _, err := c.Canonical(); err != nil {
+
+	// The content must fit together with the prekey that each attempt adds.
+	content := packet.Content{
+		Type:         m.Type,
+		SchemaDigest: installed.Digest,
+		ThreadID:     m.ThreadID,
+		Body:         m.Body,
+		Prekey:       make([]byte, wire.PrekeyBytes),
+	}
+	if _, err := content.Canonical(); err != nil {
 		return nil, err
 	}
-	return c.Value().Without("prekey").Canonical(), nil
+	return content.Value().Without("prekey").Canonical(), nil
 }
 
 // StoredContent decodes the content of an outbox entry. Code: storage_failed.
@@ -139,34 +181,41 @@ func StoredContent(e store.OutboxEntry) (packet.Content, error) {
 	if e.Damaged != nil {
 		return packet.Content{}, e.Damaged
 	}
-	v, err := wire.Parse(e.Content, wire.MaxJSONDepth)
+
+	stored, err := wire.Parse(e.Content, wire.MaxJSONDepth)
 	if err != nil {
 		return packet.Content{}, fault.Wrapf(fault.StorageFailed, err, "outbox entry %s", e.MessageID)
 	}
+
 	// The parser requires a prekey. Each attempt adds the real one.
 	placeholder := wire.NewString(wire.EncodeBase64(make([]byte, wire.PrekeyBytes)))
-	c, err := packet.ParseContentValue(v.With("prekey", placeholder))
+	content, err := packet.ParseContentValue(stored.With("prekey", placeholder))
 	if err != nil {
 		return packet.Content{}, fault.Wrapf(fault.StorageFailed, err, "outbox entry %s", e.MessageID)
 	}
-	return *c, nil
+	return *content, nil
 }
 
-// checkMayQueue fails unless the outbox accepts a new message.
+// checkMayQueue fails unless [access.Decide] lets a new message wait in the outbox.
 func (n *Node) checkMayQueue(tx *store.Tx, m feature.Message, now int64) error {
-	p, err := n.peers.Load(tx, m.Peer, now)
+	peer, err := n.peers.Load(tx, m.Peer, now)
 	if err != nil {
 		return err
 	}
-	f, permit, err := n.accessFacts(tx, p, access.Queue, m, now)
+	facts, permit, err := n.accessFacts(tx, peer, access.Queue, m, now)
 	if err != nil {
 		return err
 	}
-	if d := access.Decide(f); !d.Queues {
-		return d.Err()
+
+	decision := access.Decide(facts)
+	if !decision.Queues {
+		return decision.Err()
 	}
-	if permit == nil && n.reconnect { // the mark starts the attempts to reconnect
-		_, err = n.checkLapse(tx, p, now)
+
+	// Marking the contact as lapsed starts the attempts to reconnect.
+	if permit == nil && n.reconnect {
+		_, err := n.checkLapse(tx, peer, now)
+		return err
 	}
-	return err
+	return nil
 }

@@ -29,26 +29,37 @@ func IsRateLimit(err error) bool { return relayerr.RateLimited(err) }
 // hour. Attempting them would lengthen their retry delays and use up the relay's
 // request limit, which receiving needs too.
 func postponeIfRateLimited(tx *store.Tx, peer string, failure error, now int64) error {
-	var f *fault.Error
-	if !IsRateLimit(failure) || !errors.As(failure, &f) {
+	refusal, ok := errors.AsType[*fault.Error](failure)
+	if !ok || !IsRateLimit(failure) {
 		return nil
 	}
-	return tx.PostponeOutbox(peer, now+min(cmp.Or(f.RetryAfter, firstDelay), maxDelay))
+
+	delay := cmp.Or(refusal.RetryAfter, firstDelay)
+	return tx.PostponeOutbox(peer, now+min(delay, maxDelay))
 }
 
 // awaitsRateLimit reports whether a fetch that ended in retry is exempt from
 // MAX_FETCH_ATTEMPTS (06#receive-pipeline): only the entry's receipt is missing, the
 // sender's relay is rate-limiting receipts, and the entry's grace period has not ended.
-func awaitsRateLimit(tx *store.Tx, e Entry, r Result, now int64) (bool, error) {
-	if !r.Unreceipted {
+func awaitsRateLimit(tx *store.Tx, entry Entry, result Result, now int64) (bool, error) {
+	if !result.Unreceipted {
 		return false, nil
 	}
+
 	// Another process may have read the clock later, so a time may be ahead of now.
-	recent := func(at int64) bool { return max(now-at, at-now) < receiptGraceSeconds }
-	limitedAt, limited, err := tx.RateLimited(r.From)
-	if err != nil || !limited || !recent(limitedAt) {
+	isRecent := func(at int64) bool { return max(now-at, at-now) < receiptGraceSeconds }
+
+	limitedAt, limited, err := tx.RateLimited(result.From)
+	if err != nil {
 		return false, err
 	}
-	since, err := tx.FirstRetry(e.StreamID, now)
-	return recent(since), err
+	if !limited || !isRecent(limitedAt) {
+		return false, nil
+	}
+
+	firstRetryAt, err := tx.FirstRetry(entry.StreamID, now)
+	if err != nil {
+		return false, err
+	}
+	return isRecent(firstRetryAt), nil
 }

@@ -37,33 +37,39 @@ func isForLatestAttempt(e store.OutboxEntry, b *ReceiptBody) bool {
 }
 
 // applyReceipt applies a new receipt to the entry it answers (06#outbox-sender).
-// current is the ID of the peer's published prekey after a refresh, or "" if the
+// currentPrekey is the ID of the peer's published prekey after a refresh, or "" if the
 // refresh failed or was not needed.
-func applyReceipt(e *store.OutboxEntry, b *ReceiptBody, current string, now int64) receiptEffect {
-	expire(e, now)
-	if e.State != store.Pending && e.State != store.Expired {
+func applyReceipt(entry *store.OutboxEntry, receipt *ReceiptBody, currentPrekey string, now int64) receiptEffect {
+	expire(entry, now)
+	awaitsReceipt := entry.State == store.Pending || entry.State == store.Expired
+	if !awaitsReceipt {
 		return receiptEffect{}
 	}
-	if isPrekeyMiss(b) {
+
+	// A rejection with unknown_prekey is final only if no other prekey is left to try.
+	if isPrekeyMiss(receipt) {
 		switch {
-		case !isForLatestAttempt(*e, b):
+		case !isForLatestAttempt(*entry, receipt):
 			return receiptEffect{}
-		case e.PrekeyIsPeer:
-			retryNow(e, now)
+		case entry.PrekeyIsPeer:
+			retryNow(entry, now)
 			return receiptEffect{applied: true, dropHeld: true}
-		case current == "":
+		case currentPrekey == "":
 			// The refresh failed. An early retry would use the same prekey.
 			return receiptEffect{applied: true}
-		case current != b.Prekey:
-			retryNow(e, now)
+		case currentPrekey != receipt.Prekey:
+			retryNow(entry, now)
 			return receiptEffect{applied: true}
 		}
 	}
-	e.State, e.SettledAt, e.RemoteCode = b.Outcome, now, b.Code
-	if e.Reason == ReasonRelayFull { // an earlier attempt has arrived
-		e.Reason = ""
+
+	entry.State = receipt.Outcome
+	entry.SettledAt = now
+	entry.RemoteCode = receipt.Code
+	if entry.Reason == ReasonRelayFull { // an earlier attempt has arrived
+		entry.Reason = ""
 	}
-	return receiptEffect{applied: true, commit: b.Outcome == OutcomeDelivered}
+	return receiptEffect{applied: true, commit: receipt.Outcome == OutcomeDelivered}
 }
 
 // retryNow makes a message due because its next attempt will use another prekey.

@@ -14,29 +14,45 @@ import (
 // (06#outbox-sender).
 //
 // A failure is not reported, because the attempt takes the same route next.
-func (n *Node) repeatReceipt(ctx context.Context, a *attempt, answered string) {
+func (n *Node) repeatReceipt(ctx context.Context, a *attempt, messageID string) {
 	ctx, cancel := progress.WithTimeout(ctx, SlowRelay)
 	defer cancel()
-	n.sendReceipts(ctx, &outgoingReceipt{to: a.peer, body: ReceiptBody{MessageID: answered, Outcome: OutcomeDelivered}, now: a.now})
+
+	n.sendReceipts(ctx, &outgoingReceipt{
+		to:   a.peer,
+		body: ReceiptBody{MessageID: messageID, Outcome: OutcomeDelivered},
+		now:  a.now,
+	})
 }
 
 // repliesTo returns the message whose receipt must precede a prepared attempt, or "".
 func (n *Node) repliesTo(ctx context.Context, a *attempt) (messageID string) {
 	_, profileID, governed := n.profiles.CommitRule(a.entry.Type)
-	if !governed || a.entry.ThreadID == "" || a.entry.Relay != "" {
+	wasRelayed := a.entry.Relay != ""
+	if !governed || a.entry.ThreadID == "" || wasRelayed {
 		return ""
 	}
-	_ = n.store.View(ctx, func(tx *store.Tx) error { // the attempt does not depend on it
-		heads, err := tx.ThreadEntries(profileID, a.entry.Peer, a.entry.ThreadID, 1)
-		if err != nil || len(heads) == 0 || heads[0].Sender != a.entry.Peer {
+
+	// An error is ignored, because the attempt can go ahead without the repeated receipt.
+	_ = n.store.View(ctx, func(tx *store.Tx) error {
+		newest, err := tx.ThreadEntries(profileID, a.entry.Peer, a.entry.ThreadID, 1)
+		if err != nil {
 			return err
 		}
-		// A message that has left the seen store is too old to be pending at the peer.
-		recent, err := tx.HasSeen(a.entry.Peer, heads[0].MessageID)
-		if recent {
-			messageID = heads[0].MessageID
+		peerWroteLast := len(newest) > 0 && newest[0].Sender == a.entry.Peer
+		if !peerWroteLast {
+			return nil
 		}
-		return err
+
+		// A message that has left the seen store is too old to be pending at the peer.
+		isRecent, err := tx.HasSeen(a.entry.Peer, newest[0].MessageID)
+		if err != nil {
+			return err
+		}
+		if isRecent {
+			messageID = newest[0].MessageID
+		}
+		return nil
 	})
 	return messageID
 }

@@ -23,24 +23,36 @@ const (
 )
 
 // mayResend reports whether a message was rejected with unknown_prekey and can be sent again.
-// A feature repeats its own control messages, the copy of a file is gone, and the thread of
-// a profile rule may move on.
-func (n *Node) mayResend(e store.OutboxEntry) bool {
-	_, governed := n.profiles.Rule(e.Type)
-	return e.State == store.Rejected && e.RemoteCode == string(fault.UnknownPrekey) && !e.Control && e.Type != file.ID && !governed
+func (n *Node) mayResend(entry store.OutboxEntry) bool {
+	undecrypted := entry.State == store.Rejected && entry.RemoteCode == string(fault.UnknownPrekey)
+	if !undecrypted {
+		return false
+	}
+
+	// A feature repeats its own control messages. The copy of a rejected file is gone. A thread
+	// that a profile rule governs may have moved on.
+	_, governed := n.profiles.Rule(entry.Type)
+	return !entry.Control && entry.Type != file.ID && !governed
 }
 
-// UndecryptedPeers returns the peers for [Node.Resend]. Code: storage_failed.
+// UndecryptedPeers returns the peers that could not decrypt a message, for [Node.Resend].
+//
+// Code: storage_failed.
 func (n *Node) UndecryptedPeers(ctx context.Context) (peers []string, err error) {
+	var rejections []store.Undecrypted
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		list, err := tx.Undecrypted()
-		for _, u := range list {
-			peers = append(peers, u.Peer)
-		}
+		rejections, err = tx.Undecrypted()
 		return err
 	})
+	if err != nil {
+		return nil, err
+	}
+
+	for _, rejection := range rejections {
+		peers = append(peers, rejection.Peer)
+	}
 	slices.Sort(peers)
-	return slices.Compact(peers), err
+	return slices.Compact(peers), nil
 }
 
 // Resend looks up a peer that could not decrypt messages, and queues them again if it has a
@@ -48,60 +60,83 @@ func (n *Node) UndecryptedPeers(ctx context.Context) (peers []string, err error)
 //
 // Codes: storage_failed, lock_busy, and those of [Node.Lookup].
 func (n *Node) Resend(ctx context.Context, id string, now int64) error {
-	var unanswered error
+	// The cached descriptor may be new enough, so a failed lookup is only reported.
+	var lookupErr error
 	if !n.resendChecks.IsRecent(id, now, resendCheckSeconds) {
 		n.resendChecks.Add(id, now)
-		_, unanswered = n.Lookup(ctx, id, now)
+		_, lookupErr = n.Lookup(ctx, id, now)
 	}
+
 	err := n.store.Update(ctx, func(tx *store.Tx) error {
-		p, err := n.peers.Load(tx, id, now)
+		peer, err := n.peers.Load(tx, id, now)
 		if err != nil {
 			return err
 		}
-		list, err := tx.Undecrypted()
-		for i := 0; err == nil && i < len(list); i++ {
-			if list[i].Peer == id {
-				err = n.resend(tx, list[i], p, now)
+		rejections, err := tx.Undecrypted()
+		if err != nil {
+			return err
+		}
+
+		for _, rejection := range rejections {
+			if rejection.Peer != id {
+				continue
+			}
+			if err := n.resend(tx, rejection, peer, now); err != nil {
+				return err
 			}
 		}
-		return err
+		return nil
 	})
-	return errors.Join(err, unanswered)
+	return errors.Join(err, lookupErr)
 }
 
-func (n *Node) resend(tx *store.Tx, u store.Undecrypted, p peers.Peer, now int64) error {
-	e, err := findEntry(tx, u.MessageID)
+// resend queues a rejected message again if the peer has published a descriptor since. It
+// forgets the rejection of a message that can no longer be sent.
+func (n *Node) resend(tx *store.Tx, rejection store.Undecrypted, peer peers.Peer, now int64) error {
+	entry, err := findEntry(tx, rejection.MessageID)
 	if err != nil {
 		return err
 	}
-	if !n.mayResend(e) || now >= ExpiresAt(e) {
-		return tx.DropUndecrypted(e.MessageID)
+	if !n.mayResend(entry) || now >= ExpiresAt(entry) {
+		return tx.DropUndecrypted(entry.MessageID)
 	}
-	if !p.Usable(now) || p.Agent.IssuedAt <= u.IssuedAt {
+
+	hasNewerDescriptor := peer.Usable(now) && peer.Agent.IssuedAt > rejection.IssuedAt
+	if !hasNewerDescriptor {
 		return nil
 	}
+
 	err = tx.ForFeature().Try(func() error {
-		if err := n.features.Decide(tx, subjectOf(e), feature.Retry, now); err != nil {
+		if err := n.features.Decide(tx, subjectOf(entry), feature.Retry, now); err != nil {
 			return err
 		}
-		if err := n.checkMayQueue(tx, subjectOf(e), now); err != nil {
+		if err := n.checkMayQueue(tx, subjectOf(entry), now); err != nil {
 			return err
 		}
+
 		n.resumed.Add(1)
-		return requeue(tx, &e, now)
+		return requeue(tx, &entry, now)
 	})
 	if errors.Is(err, fault.NotPermitted) { // the contact or the membership has ended
-		return tx.DropUndecrypted(e.MessageID)
+		return tx.DropUndecrypted(entry.MessageID)
 	}
 	return err
 }
 
-// requeue makes a settled message pending and due.
-func requeue(tx *store.Tx, e *store.OutboxEntry, now int64) error {
-	e.State, e.SettledAt, e.NextAttemptAt, e.Restored = store.Pending, 0, now, false
-	e.Relay, e.Reason, e.LastError, e.RemoteCode = "", "", "", ""
-	if err := tx.ForgetRejections(e.MessageID); err != nil {
+// requeue makes a settled message pending and due, and clears its earlier results.
+func requeue(tx *store.Tx, entry *store.OutboxEntry, now int64) error {
+	entry.State = store.Pending
+	entry.NextAttemptAt = now
+
+	entry.SettledAt = 0
+	entry.Restored = false
+	entry.Relay = ""
+	entry.Reason = ""
+	entry.LastError = ""
+	entry.RemoteCode = ""
+
+	if err := tx.ForgetRejections(entry.MessageID); err != nil {
 		return err
 	}
-	return tx.SaveOutbox(*e)
+	return tx.SaveOutbox(*entry)
 }

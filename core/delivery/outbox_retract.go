@@ -21,20 +21,26 @@ type retractor interface {
 }
 
 // retraction returns the message that undoes an entry, if its type has one.
-func (n *Node) retraction(e store.OutboxEntry) (m Message, ok bool) {
-	rule, _ := n.profiles.Rule(e.Type)
-	if r, is := rule.(retractor); is {
-		m = Message{To: e.Peer, ThreadID: e.ThreadID}
-		m.Type, m.Body, ok = r.Retraction(e.Type)
+func (n *Node) retraction(entry store.OutboxEntry) (Message, bool) {
+	rule, _ := n.profiles.Rule(entry.Type)
+	retracting, ok := rule.(retractor)
+	if !ok {
+		return Message{}, false
 	}
-	return m, ok
+
+	messageType, body, ok := retracting.Retraction(entry.Type)
+	return Message{To: entry.Peer, ThreadID: entry.ThreadID, Type: messageType, Body: body}, ok
 }
 
-// markIfLate compares a delivered entry's expiry with the timestamp of its receipt. The
-// local time would also count a message whose receipt was merely fetched late.
-func (n *Node) markIfLate(e *store.OutboxEntry, receiptAt int64) {
-	if _, ok := n.retraction(*e); ok && !e.Abandoned && ExpiresAt(*e) != 0 && receiptAt >= ExpiresAt(*e) {
-		e.Reason = ReasonArrivedLate
+// markIfLate marks a delivered entry for retraction if it arrived after its expiry. It uses the
+// receipt's timestamp, because the local time would also count a receipt that was fetched late.
+func (n *Node) markIfLate(entry *store.OutboxEntry, receiptAt int64) {
+	_, retractable := n.retraction(*entry)
+	expiresAt := ExpiresAt(*entry)
+	arrivedLate := expiresAt != 0 && receiptAt >= expiresAt
+
+	if retractable && arrivedLate && !entry.Abandoned {
+		entry.Reason = ReasonArrivedLate
 	}
 }
 
@@ -46,38 +52,67 @@ func (n *Node) retractLate(tx *store.Tx, settled store.OutboxEntry, now int64) e
 	if _, ok := rule.(retractor); !ok {
 		return nil
 	}
-	heads, err := tx.ThreadEntries(profileID, settled.Peer, settled.ThreadID, 1)
-	if err != nil || len(heads) == 0 || heads[0].Sender != n.id.ACEID() {
+
+	newest, err := tx.ThreadEntries(profileID, settled.Peer, settled.ThreadID, 1)
+	if err != nil {
 		return err
 	}
-	late, _, err := tx.Outbox(heads[0].MessageID)
-	if err != nil || late.Reason != ReasonArrivedLate {
+	newestIsOwn := len(newest) > 0 && newest[0].Sender == n.id.ACEID()
+	if !newestIsOwn {
+		return nil
+	}
+
+	entry, _, err := tx.Outbox(newest[0].MessageID)
+	if err != nil {
 		return err
 	}
-	if settled.Type == late.Type && settled.MessageID != late.MessageID {
-		late.Reason = "" // a sender who repeats the message still means it
-		return tx.SaveOutbox(late)
+	if entry.Reason != ReasonArrivedLate {
+		return nil
 	}
-	m, ok := n.retraction(late)
-	if m.RequestID, err = nextRetraction(tx, late); err != nil || !ok || m.RequestID == "" {
-		return err
+
+	// A sender who repeats the late message still means it.
+	wasRepeated := settled.Type == entry.Type && settled.MessageID != entry.MessageID
+	if wasRepeated {
+		entry.Reason = ""
+		return tx.SaveOutbox(entry)
 	}
-	err = n.enqueueRetraction(tx, m, now)
-	if code := fault.CodeOf(err); code == "" || code == fault.StorageFailed || code == fault.LockBusy {
-		return err
-	}
-	return nil // the thread is busy or the contact has ended; the receipt still counts
+	return n.retract(tx, entry, now)
 }
 
-// nextRetraction returns the request ID of the retraction that is due, or "". One that
-// crossed a message of the peer was rejected together with it
-// (08#sender-state-and-busy-threads), so another follows.
+// retract queues the retraction of a late entry, if one is due and the outbox accepts it.
+func (n *Node) retract(tx *store.Tx, late store.OutboxEntry, now int64) error {
+	requestID, err := nextRetraction(tx, late)
+	if err != nil {
+		return err
+	}
+	message, retractable := n.retraction(late)
+	if !retractable || requestID == "" {
+		return nil
+	}
+
+	message.RequestID = requestID
+	err = n.enqueueRetraction(tx, message, now)
+	switch fault.CodeOf(err) {
+	case "", fault.StorageFailed, fault.LockBusy:
+		return err
+	default:
+		return nil // the thread is busy or the contact has ended; the receipt still counts
+	}
+}
+
+// nextRetraction returns the request ID of the retraction that is due, or "" if none is. A
+// retraction that crosses a message of the peer is rejected with thread_busy
+// (08#sender-state-and-busy-threads), and only then is another one due.
 func nextRetraction(tx *store.Tx, late store.OutboxEntry) (string, error) {
 	for i := range maxRetractions {
-		id := fmt.Sprintf("retraction %d of %s", i+1, late.MessageID)
-		earlier, used, err := tx.OutboxByRequest(late.Peer, id)
-		if err != nil || !used {
-			return id, err
+		requestID := fmt.Sprintf("retraction %d of %s", i+1, late.MessageID)
+		earlier, used, err := tx.OutboxByRequest(late.Peer, requestID)
+		if err != nil {
+			return "", err
+		}
+
+		if !used {
+			return requestID, nil
 		}
 		if earlier.RemoteCode != string(fault.ThreadBusy) {
 			break
@@ -94,8 +129,17 @@ func (n *Node) enqueueRetraction(tx *store.Tx, m Message, now int64) error {
 	if err != nil {
 		return err
 	}
-	return n.enqueue(tx, store.OutboxEntry{
-		MessageID: suite.NewMessageID(), Peer: m.To, Content: content, Type: m.Type, ThreadID: m.ThreadID,
-		RequestID: m.RequestID, CreatedAt: now, State: store.Pending, NextAttemptAt: now,
-	}, m.Body, now)
+
+	entry := store.OutboxEntry{
+		MessageID:     suite.NewMessageID(),
+		Peer:          m.To,
+		Content:       content,
+		Type:          m.Type,
+		ThreadID:      m.ThreadID,
+		RequestID:     m.RequestID,
+		CreatedAt:     now,
+		State:         store.Pending,
+		NextAttemptAt: now,
+	}
+	return n.enqueue(tx, entry, m.Body, now)
 }

@@ -36,12 +36,12 @@ type round struct {
 	n       *Node
 	now     int64
 	wanted  attemptFilter
-	results []Attempted
+	results []Attempted // one for each message that the caller has listed
 
-	room     relayapi.BatchLimit
-	attempts []*attempt             // claimed, in the order in which they must arrive
-	seen     map[string]bool        // the messages that are claimed or need no attempt
-	first    map[string][]store.Due // by peer, the next messages that await a first attempt
+	capacity    relayapi.BatchLimit    // the maximum number of attempts, and the bytes that are left
+	attempts    []*attempt             // claimed, in the order in which they must arrive
+	planned     map[string]bool        // the messages that are claimed or need no attempt
+	unattempted map[string][]store.Due // by peer, the next messages that await a first attempt
 }
 
 // attemptFilter reports whether a pending message should be attempted.
@@ -64,27 +64,47 @@ func (n *Node) AttemptRound(ctx context.Context, messages []store.Due, now int64
 	return n.round(ctx, messages, now, dueAt(now))
 }
 
+// round runs one round for the wanted messages. A storage failure is the result of every message.
 func (n *Node) round(ctx context.Context, messages []store.Due, now int64, wanted attemptFilter) []Attempted {
 	r := &round{
-		n: n, now: now, wanted: wanted, results: make([]Attempted, len(messages)),
-		room: n.roundSize(ctx, messages[0].Peer), seen: map[string]bool{}, first: map[string][]store.Due{},
+		n:           n,
+		now:         now,
+		wanted:      wanted,
+		results:     make([]Attempted, len(messages)),
+		capacity:    n.roundSize(ctx, messages[0].Peer),
+		planned:     map[string]bool{},
+		unattempted: map[string][]store.Due{},
 	}
-	// A claim ends with its process, so it need not outlast a power failure.
-	err := n.store.UpdateUnsynced(ctx, func(tx *store.Tx) error { return r.plan(tx, messages) })
-	if err == nil && len(r.attempts) > 0 {
-		r.post(ctx, r.seal(ctx))
-		for _, a := range r.attempts {
-			if a.Err != nil && ctx.Err() != nil {
-				a.stopped, a.Err = true, ctx.Err()
-			}
-		}
-		// The attempts are recorded even if the caller has stopped waiting.
-		err = n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return r.record(tx, messages) })
-	}
-	if err != nil {
+
+	if err := r.run(ctx, messages); err != nil {
 		return slices.Repeat([]Attempted{{Done: true, Err: err}}, len(messages))
 	}
 	return r.results
+}
+
+// run plans, seals, posts and records. It fails only if the store does.
+func (r *round) run(ctx context.Context, messages []store.Due) error {
+	// A claim ends with its process, so it need not outlast a power failure.
+	err := r.n.store.UpdateUnsynced(ctx, func(tx *store.Tx) error { return r.plan(tx, messages) })
+	if err != nil {
+		return err
+	}
+	if len(r.attempts) == 0 {
+		return nil
+	}
+
+	sealed := r.seal(ctx)
+	r.post(ctx, sealed)
+
+	for _, a := range r.attempts {
+		if a.Err != nil && ctx.Err() != nil {
+			a.stopped = true
+			a.Err = ctx.Err()
+		}
+	}
+
+	// The attempts are recorded even if the caller has stopped waiting.
+	return r.n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error { return r.record(tx, messages) })
 }
 
 // roundSize returns the size of a round that starts with a message to a peer.
@@ -101,14 +121,19 @@ func (n *Node) roundSize(ctx context.Context, peer string) relayapi.BatchLimit {
 func (n *Node) Route(ctx context.Context, aceID string) (route string, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		raw, err := tx.Descriptor(aceID)
-		if err != nil || raw == nil {
+		if err != nil {
 			return err
 		}
-		agent, err := n.peers.DecodeAgent(aceID, raw)
-		if err == nil {
-			route = strings.Join(agent.Relays, " ")
+		if raw == nil {
+			return nil
 		}
-		return err
+
+		agent, err := n.peers.DecodeAgent(aceID, raw)
+		if err != nil {
+			return err
+		}
+		route = strings.Join(agent.Relays, " ")
+		return nil
 	})
 	return route, err
 }
@@ -120,194 +145,302 @@ func (n *Node) Batches(route string) bool {
 
 // plan claims the messages of the round.
 func (r *round) plan(tx *store.Tx, messages []store.Due) error {
-	waiting := map[string]bool{} // peers with a message that is left
+	// Once a message is left for a later round, so are the later messages to its peer.
+	deferredPeers := map[string]bool{}
+
 	for i, m := range messages {
-		if waiting[m.Peer] || r.isFull() || r.seen[m.MessageID] {
+		if deferredPeers[m.Peer] || r.isFull() || r.planned[m.MessageID] {
 			continue
 		}
-		switch err := r.add(tx, m.MessageID, &r.results[i]); {
-		case errors.Is(err, fault.LockBusy), errors.Is(err, fault.InvalidArgument):
-			r.results[i].Done, r.results[i].Err = true, err
+
+		result := &r.results[i]
+		err := r.add(tx, m.MessageID, result)
+		claimedOrUnknown := errors.Is(err, fault.LockBusy) || errors.Is(err, fault.InvalidArgument)
+		switch {
+		case claimedOrUnknown:
+			result.Done = true
+			result.Err = err
 		case err != nil:
 			return err
-		case !r.seen[m.MessageID]:
-			waiting[m.Peer] = true
+		case !r.planned[m.MessageID]:
+			deferredPeers[m.Peer] = true
 		}
 	}
 	return nil
 }
 
+// isFull reports whether the request can carry no more packets. It can always carry one.
 func (r *round) isFull() bool {
-	return len(r.attempts) > 0 && (len(r.attempts) >= r.room.Entries || r.room.Bytes < packetOverhead)
+	if len(r.attempts) == 0 {
+		return false
+	}
+	return len(r.attempts) >= r.capacity.Entries || r.capacity.Bytes < packetOverhead
 }
 
 // add claims a message if it needs an attempt and can join the round.
 func (r *round) add(tx *store.Tx, messageID string, result *Attempted) error {
-	e, err := findEntry(tx, messageID)
-	if err == nil && isFirst(e) && expire(&e, r.now) { // later messages wait for it; ExpireDue records other expiries
-		err = tx.SaveOutbox(e)
-	}
-	result.Entry = e
-	if err != nil || AsOf(e, r.now).State != store.Pending || !r.wanted(e) {
-		result.Done, r.seen[messageID] = true, true
+	entry, err := r.loadEntry(tx, messageID)
+	if err != nil {
+		r.planned[messageID] = true
 		return err
 	}
-	// Retries look the peer up and add recovery data, so they share a round only with
-	// each other.
-	if len(r.attempts) > 0 {
-		if head := r.attempts[0].entry; isFirst(e) != isFirst(head) || !isFirst(e) && e.Peer != head.Peer {
+	result.Entry = entry
+
+	needsAttempt := AsOf(entry, r.now).State == store.Pending && r.wanted(entry)
+	if !needsAttempt {
+		r.planned[messageID] = true
+		result.Done = true
+		return nil
+	}
+	if !r.canShareWith(entry) {
+		return nil
+	}
+
+	if isFirst(entry) {
+		isNext, err := r.addEarlier(tx, entry)
+		if err != nil {
+			return err
+		}
+		if !isNext {
 			return nil
 		}
 	}
-	if isFirst(e) {
-		if next, err := r.addEarlier(tx, e); err != nil || !next {
-			return err
-		}
-	}
-	return r.claim(tx, e, result)
+	return r.claim(tx, entry, result)
 }
 
-// addEarlier claims the first attempts that precede that of e, so that a peer's messages reach
-// the relay in order. Retries do not block later messages. It reports whether e is next and fits.
-func (r *round) addEarlier(tx *store.Tx, e store.OutboxEntry) (next bool, err error) {
-	limit := r.room.Entries + 1
-	if r.first[e.Peer] == nil {
-		if r.first[e.Peer], err = tx.OutboxUnattempted(e.Peer, limit); err != nil {
+// loadEntry returns a message's entry. It saves the expiry of one that has had no attempt,
+// because later messages would wait for it. [Node.ExpireDue] saves all other expiries.
+func (r *round) loadEntry(tx *store.Tx, messageID string) (store.OutboxEntry, error) {
+	entry, err := findEntry(tx, messageID)
+	if err != nil {
+		return entry, err
+	}
+	if !isFirst(entry) {
+		return entry, nil
+	}
+
+	if expired := expire(&entry, r.now); expired {
+		return entry, tx.SaveOutbox(entry)
+	}
+	return entry, nil
+}
+
+// canShareWith reports whether an entry may join the attempts that are already claimed. Retries
+// look the peer up and add recovery data, so they share a round only with retries to that peer.
+func (r *round) canShareWith(entry store.OutboxEntry) bool {
+	if len(r.attempts) == 0 {
+		return true
+	}
+
+	head := r.attempts[0].entry
+	if isFirst(entry) {
+		return isFirst(head)
+	}
+	return !isFirst(head) && entry.Peer == head.Peer
+}
+
+// addEarlier claims the first attempts that precede that of entry, so that a peer's messages reach
+// the relay in order. Retries do not block later messages. It reports whether entry is next and fits.
+func (r *round) addEarlier(tx *store.Tx, entry store.OutboxEntry) (isNext bool, err error) {
+	limit := r.capacity.Entries + 1
+	queue := r.unattempted[entry.Peer]
+	if queue == nil {
+		queue, err = tx.OutboxUnattempted(entry.Peer, limit)
+		if err != nil {
+			return false, err
+		}
+		r.unattempted[entry.Peer] = queue
+	}
+
+	for _, m := range queue {
+		switch {
+		case r.isFull():
+			return false, nil
+		case m.MessageID == entry.MessageID:
+			return true, nil
+		case r.planned[m.MessageID]:
+			continue
+		}
+
+		err := r.add(tx, m.MessageID, &Attempted{})
+		if errors.Is(err, fault.LockBusy) {
+			return false, fault.Wrapf(fault.LockBusy, ErrNotItsTurn, "message %s", m.MessageID)
+		}
+		if err != nil {
 			return false, err
 		}
 	}
-	for _, m := range r.first[e.Peer] {
-		switch {
-		case m.MessageID == e.MessageID || r.isFull():
-			return !r.isFull(), nil
-		case r.seen[m.MessageID]:
-		default:
-			if err := r.add(tx, m.MessageID, &Attempted{}); errors.Is(err, fault.LockBusy) {
-				return false, fault.Wrapf(fault.LockBusy, ErrNotItsTurn, "message %s", m.MessageID)
-			} else if err != nil {
-				return false, err
-			}
-		}
-	}
-	return len(r.first[e.Peer]) < limit && !r.isFull(), nil
+
+	queueIsComplete := len(queue) < limit
+	return queueIsComplete && !r.isFull(), nil
 }
 
 // claim reserves a message for one attempt. A claim ends with its process. One that was
 // made before the clock was set back is ignored.
-func (r *round) claim(tx *store.Tx, e store.OutboxEntry, result *Attempted) error {
-	if left := e.ClaimedUntil - r.now; left > 0 && left <= claimSeconds {
-		abandoned, err := tx.ClaimAbandoned(e.MessageID)
+func (r *round) claim(tx *store.Tx, entry store.OutboxEntry, result *Attempted) error {
+	secondsLeft := entry.ClaimedUntil - r.now
+	isClaimed := secondsLeft > 0 && secondsLeft <= claimSeconds
+	if isClaimed {
+		abandoned, err := tx.ClaimAbandoned(entry.MessageID)
 		if err != nil {
 			return err
 		}
 		if !abandoned {
-			return fault.New(fault.LockBusy, "another process is attempting to deliver %s; its claim expires in %d s", e.MessageID, left)
+			return fault.New(fault.LockBusy, "another process is attempting to deliver %s; its claim expires in %d s",
+				entry.MessageID, secondsLeft)
 		}
 	}
-	r.attempts = append(r.attempts, &attempt{entry: e, number: e.Attempts + 1, now: r.now, result: result})
-	r.seen[e.MessageID] = true
-	r.room.Bytes -= packetOverhead + len(e.Content)*4/3
-	return tx.Claim(e.MessageID, r.now+claimSeconds)
+
+	r.attempts = append(r.attempts, &attempt{entry: entry, number: entry.Attempts + 1, now: r.now, result: result})
+	r.planned[entry.MessageID] = true
+	r.capacity.Bytes -= packetOverhead + len(entry.Content)*4/3 // the ciphertext is Base64
+	return tx.Claim(entry.MessageID, r.now+claimSeconds)
 }
 
-// seal runs steps 1 and 2, and returns the attempts that have a packet. Each peer is
-// prepared once, and its part of the round ends at its first failure.
-func (r *round) seal(ctx context.Context) (sealed []*attempt) {
-	head := r.attempts[0]
-	prepared, ended := map[string]*attempt{}, map[string]bool{}
+// seal runs 06#outbox-sender steps 1 and 2, and returns the attempts that have a packet. Each peer
+// is prepared once, and its part of the round ends at its first failure.
+func (r *round) seal(ctx context.Context) []*attempt {
+	var ready []*attempt
+	previous := map[string]*attempt{} // by peer, the last attempt that is ready
+	skippedPeers := map[string]bool{}
+
 	for _, a := range r.attempts {
 		peer := a.entry.Peer
-		if ended[peer] {
+		if skippedPeers[peer] {
 			continue
 		}
-		var err error
-		switch a.content, err = r.n.contentToSend(ctx, a.entry); {
+
+		joins, err := r.prepare(ctx, a, previous[peer])
+		switch {
 		case err != nil:
-		case prepared[peer] != nil:
-			a.recipient = prepared[peer].recipient
-		case peer == head.entry.Peer:
-			err = r.n.prepare(ctx, a, r.n.findDescriptor)
-		case head.Err != nil || !r.n.prepareBeside(ctx, a, head):
-			ended[peer] = true
-			continue
+			a.Done = true
+			a.Err = err
+			skippedPeers[peer] = true
+		case !joins:
+			skippedPeers[peer] = true
+		default:
+			previous[peer] = a
+			ready = append(ready, a)
 		}
-		if err != nil {
-			a.Done, a.Err, ended[peer] = true, err, true
-			continue
-		}
-		prepared[peer], sealed = a, append(sealed, a)
 	}
-	onAllCores(r.n, sealed, func(a *attempt) {
+
+	onAllCores(r.n, ready, func(a *attempt) {
 		a.Err = r.n.sealAttempt(a)
 		a.Done = a.Err != nil
 	})
-	return slices.DeleteFunc(sealed, func(a *attempt) bool { return a.Done })
+	return slices.DeleteFunc(ready, func(a *attempt) bool { return a.Done })
 }
 
-// prepareBeside prepares an attempt that joins another peer's round. It returns false if the
+// prepare fills in the content and the recipient of an attempt. previous is a prepared attempt to
+// the same peer, or nil. An attempt that does not join this round is left for a later one.
+func (r *round) prepare(ctx context.Context, a, previous *attempt) (joins bool, err error) {
+	a.content, err = r.n.contentToSend(ctx, a.entry)
+	if err != nil {
+		return false, err
+	}
+
+	head := r.attempts[0]
+	switch {
+	case previous != nil:
+		a.recipient = previous.recipient
+		return true, nil
+	case a.entry.Peer == head.entry.Peer:
+		return true, r.n.prepare(ctx, a, r.n.findDescriptor)
+	case head.Err != nil:
+		return false, nil
+	default:
+		return r.n.prepareToJoin(ctx, a, head), nil
+	}
+}
+
+// prepareToJoin prepares an attempt that joins another peer's round. It returns false if the
 // attempt fails, needs a lookup or has other relays.
-func (n *Node) prepareBeside(ctx context.Context, a, head *attempt) bool {
-	if n.prepare(ctx, a, n.cachedDescriptor) != nil || !slices.Equal(a.peer.Agent.Relays, head.peer.Agent.Relays) {
+func (n *Node) prepareToJoin(ctx context.Context, a, head *attempt) bool {
+	if err := n.prepare(ctx, a, n.cachedDescriptor); err != nil {
 		return false
 	}
+	if !slices.Equal(a.peer.Agent.Relays, head.peer.Agent.Relays) {
+		return false
+	}
+
 	needsLookup, err := n.needsYoungPrekey(ctx, a.peer, a.now)
 	return err == nil && !needsLookup
 }
 
-// post is step 3.
+// post is 06#outbox-sender step 3. It leaves the result in each attempt.
 func (r *round) post(ctx context.Context, sealed []*attempt) {
 	if len(sealed) == 0 {
 		return
 	}
-	n, parcels := r.n, make([]*route.Parcel, len(sealed))
+
+	parcels := make([]*route.Parcel, len(sealed))
 	for i, a := range sealed {
-		parcels[i], a.Settled = &a.Parcel, n.isSettled(a.entry.MessageID)
-		if n.unposted != nil {
-			a.Offer = func(ctx context.Context) { n.unposted(ctx, n.unpostedOf(a)) }
-		}
-		if answered := n.repliesTo(ctx, a); answered != "" {
-			a.BeforeRelays = func(ctx context.Context) { n.repeatReceipt(ctx, a, answered) }
-		}
+		r.n.setRouterCallbacks(ctx, a)
+		parcels[i] = &a.Parcel
 	}
-	n.router.Post(ctx, route.Route{Relays: sealed[0].peer.Agent.Relays, Link: route.LinkUntilSilent}, parcels...)
+
+	relays := sealed[0].peer.Agent.Relays // the peers of a round have the same relays
+	r.n.router.Post(ctx, route.Route{Relays: relays, Link: route.LinkUntilSilent}, parcels...)
+
+	// The local clock is to blame only if the home relay refuses it too.
 	for _, a := range sealed {
-		if relayerr.ClockRefused(a.Err) && n.net.ClockRefused(ctx, r.now) {
+		if relayerr.ClockRefused(a.Err) && r.n.net.ClockRefused(ctx, r.now) {
 			a.reason = ReasonClock
 		}
+	}
+}
+
+// setRouterCallbacks sets the functions that the router calls while it posts an attempt's packet.
+func (n *Node) setRouterCallbacks(ctx context.Context, a *attempt) {
+	a.Settled = n.isSettled(a.entry.MessageID)
+	if n.unposted != nil {
+		a.Offer = func(ctx context.Context) { n.unposted(ctx, n.unpostedOf(a)) }
+	}
+	if answered := n.repliesTo(ctx, a); answered != "" {
+		a.BeforeRelays = func(ctx context.Context) { n.repeatReceipt(ctx, a, answered) }
 	}
 }
 
 // isSettled returns a function that reports whether a receipt has settled a message.
 func (n *Node) isSettled(messageID string) func(context.Context) bool {
 	return func(ctx context.Context) bool {
-		e, err := n.viewEntry(ctx, messageID)
-		return err == nil && (e.State == store.Delivered || e.State == store.Rejected)
+		entry, err := n.viewEntry(ctx, messageID)
+		if err != nil {
+			return false
+		}
+		return entry.State == store.Delivered || entry.State == store.Rejected
 	}
 }
 
 // record stores the attempts, releases the claims and completes the results.
 func (r *round) record(tx *store.Tx, messages []store.Due) error {
-	blocking := map[string]error{} // by peer, a failure that its other messages would meet too
+	sharedFailures := map[string]error{} // by peer, a failure that its other messages would meet too
 	for _, a := range r.attempts {
 		if !a.Done {
-			// The previous claim may be an abandoned one that has not expired.
+			// The message is left for a later round and gets its previous claim back. That may be
+			// an abandoned one which has not expired, so it ends now at the latest.
 			if err := tx.SetClaim(a.entry.MessageID, min(a.entry.ClaimedUntil, r.now)); err != nil {
 				return err
 			}
 			continue
 		}
+
 		entry, err := r.n.record(tx, a)
 		if err != nil {
 			return err
 		}
 		*a.result = Attempted{Done: true, Accepted: a.Err == nil, Entry: entry, Err: a.Err}
+
 		if a.stopped || a.reason == ReasonClock || IsRateLimit(a.Err) {
-			blocking[entry.Peer] = a.Err
+			sharedFailures[entry.Peer] = a.Err
 		}
 	}
+
 	for i, m := range messages {
-		if err := blocking[m.Peer]; err != nil && !r.results[i].Done {
-			r.results[i].Done, r.results[i].Err = true, err
+		result := &r.results[i]
+		if failure := sharedFailures[m.Peer]; failure != nil && !result.Done {
+			result.Done = true
+			result.Err = failure
 		}
 	}
 	return nil

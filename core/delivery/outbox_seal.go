@@ -15,7 +15,9 @@ import (
 
 // postCore seals a packet of the core profile, which bypasses the outbox, to the peer's
 // published prekey, and posts it. permit may be nil.
-func (n *Node) postCore(ctx context.Context, to peers.Peer, relays []string, c packet.Content, permit *admission.Permit, now int64) error {
+func (n *Node) postCore(
+	ctx context.Context, to peers.Peer, relays []string, content packet.Content, permit *admission.Permit, now int64,
+) error {
 	var keys sealingKeys
 	err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
 		keys, err = n.sealingKeys(tx, &peerCache{}, to.ID, to.Agent.Prekey, now)
@@ -24,10 +26,13 @@ func (n *Node) postCore(ctx context.Context, to peers.Peer, relays []string, c p
 	if err != nil {
 		return err
 	}
-	parcel := &route.Parcel{Permit: rawPermit(permit)}
-	if parcel.Packet, err = n.sealWith(keys, to.ID, suite.NewMessageID(), c); err != nil {
+
+	sealed, err := n.sealWith(keys, to.ID, suite.NewMessageID(), content)
+	if err != nil {
 		return err
 	}
+
+	parcel := &route.Parcel{Packet: sealed, Permit: rawPermit(permit)}
 	n.router.Post(ctx, route.Route{Relays: relays}, parcel)
 	return parcel.Err
 }
@@ -39,13 +44,21 @@ type sealingKeys struct {
 	t       int64  // the packet's timestamp
 }
 
-// sealingKeys stores the peer prekey that the packets offer, so tx must commit before they
-// are posted. Code: invalid_argument if prekey cannot be encapsulated to.
-func (n *Node) sealingKeys(tx *store.Tx, cache *peerCache, to string, prekey []byte, now int64) (keys sealingKeys, err error) {
+// sealingKeys returns the keys for packets that are encrypted to prekey. It stores the peer prekey
+// that the packets offer, so tx must commit before they are posted.
+//
+// Code: invalid_argument if prekey cannot be encapsulated to.
+func (n *Node) sealingKeys(
+	tx *store.Tx, cache *peerCache, to string, prekey []byte, now int64,
+) (keys sealingKeys, err error) {
 	keys.t = n.id.SigningTime(now)
-	if keys.to, err = once(&cache.key, func() (*suite.EncapsulationKey, error) { return suite.ParseEncapsulationKey(prekey) }); err != nil {
+
+	parse := func() (*suite.EncapsulationKey, error) { return suite.ParseEncapsulationKey(prekey) }
+	keys.to, err = once(&cache.key, parse)
+	if err != nil {
 		return keys, fault.Wrapf(fault.InvalidArgument, err, "prekey of %s", to)
 	}
+
 	keys.offered, err = cache.offer(tx, to, keys.t, now)
 	return keys, err
 }
@@ -77,24 +90,32 @@ type unqueued struct {
 // postUnqueued seals and posts packets like the first attempts of messages
 // (06#outbox-sender steps 1 to 3), in order and until one fails. It returns one parcel per
 // packet, or an error if none was posted.
-func (n *Node) postUnqueued(ctx context.Context, to string, link route.LinkRule, now int64, packets ...unqueued) ([]*route.Parcel, error) {
-	shared := attempt{entry: store.OutboxEntry{Peer: to}, number: 1, now: now}
-	if err := n.prepare(ctx, &shared, n.findDescriptor); err != nil {
+func (n *Node) postUnqueued(
+	ctx context.Context, to string, link route.LinkRule, now int64, packets ...unqueued,
+) ([]*route.Parcel, error) {
+	template := attempt{entry: store.OutboxEntry{Peer: to}, number: 1, now: now}
+	if err := n.prepare(ctx, &template, n.findDescriptor); err != nil {
 		return nil, err
 	}
-	attempts, parcels := make([]*attempt, len(packets)), make([]*route.Parcel, len(packets))
+
+	attempts := make([]*attempt, len(packets))
 	for i, p := range packets {
-		a := shared
-		a.entry.MessageID, a.content = p.messageID, p.content
-		attempts[i], parcels[i] = &a, &a.Parcel
+		a := template
+		a.entry.MessageID = p.messageID
+		a.content = p.content
+		attempts[i] = &a
 	}
 	onAllCores(n, attempts, func(a *attempt) { a.Err = n.sealAttempt(a) })
-	for _, a := range attempts {
+
+	parcels := make([]*route.Parcel, len(attempts))
+	for i, a := range attempts {
 		if a.Err != nil {
 			return nil, a.Err
 		}
+		parcels[i] = &a.Parcel
 	}
-	n.router.Post(ctx, route.Route{Relays: shared.peer.Agent.Relays, Link: link}, parcels...)
+
+	n.router.Post(ctx, route.Route{Relays: template.peer.Agent.Relays, Link: link}, parcels...)
 	return parcels, nil
 }
 

@@ -46,38 +46,49 @@ func retryDelay(n int) int64 {
 // nextDelay returns the delay after attempt n. After a transient failure, it is at
 // least the relay's Retry-After (07#errors).
 func nextDelay(n int, failure error) int64 {
-	var f *fault.Error
-	if errors.As(failure, &f) && f.Code.Retryable() {
-		return max(retryDelay(n), min(f.RetryAfter, wire.OfflineWindowSeconds))
+	refusal, ok := errors.AsType[*fault.Error](failure)
+	if !ok || !refusal.Code.Retryable() {
+		return retryDelay(n)
 	}
-	return retryDelay(n)
+
+	retryAfter := min(refusal.RetryAfter, wire.OfflineWindowSeconds)
+	return max(retryDelay(n), retryAfter)
 }
 
 // ExpiresAt is when retries of an entry end: at its deadline, or else
 // OFFLINE_WINDOW_SECONDS after its first attempt. For a file, the first attempt to move its
 // content counts too. It is 0 while the entry has neither.
 func ExpiresAt(e store.OutboxEntry) int64 {
-	if !hasStarted(e) || e.Deadline != 0 {
+	switch {
+	case e.Deadline != 0:
 		return e.Deadline
+	case hasStarted(e):
+		return e.FirstAttemptAt + wire.OfflineWindowSeconds
+	default:
+		return 0
 	}
-	return e.FirstAttemptAt + wire.OfflineWindowSeconds
 }
 
 func hasStarted(e store.OutboxEntry) bool { return e.Attempts > 0 || e.FirstAttemptAt != 0 }
 
-// expire marks a pending entry as expired if its retries have ended, and reports
-// whether it did. A first attempt dated before the entry's creation comes from a clock
-// that was behind, so the window then starts at the creation time.
-func expire(e *store.OutboxEntry, now int64) bool {
-	if hasStarted(*e) && e.FirstAttemptAt < e.CreatedAt && e.CreatedAt <= now {
-		e.FirstAttemptAt = e.CreatedAt
+// expire marks a pending entry as expired if its retries have ended, and reports whether it did.
+func expire(entry *store.OutboxEntry, now int64) bool {
+	// A first attempt that is dated before the entry's creation must not shorten the retries.
+	clockWasBehind := hasStarted(*entry) && entry.FirstAttemptAt < entry.CreatedAt
+	if clockWasBehind && entry.CreatedAt <= now {
+		entry.FirstAttemptAt = entry.CreatedAt
 	}
-	if e.State != store.Pending || ExpiresAt(*e) == 0 || now < ExpiresAt(*e) {
+
+	expiresAt := ExpiresAt(*entry)
+	isOverdue := expiresAt != 0 && now >= expiresAt
+	if entry.State != store.Pending || !isOverdue {
 		return false
 	}
-	e.State, e.SettledAt = store.Expired, ExpiresAt(*e)
-	if e.Attempts == 0 { // a retried file starts again
-		e.FirstAttemptAt = 0
+
+	entry.State = store.Expired
+	entry.SettledAt = expiresAt
+	if entry.Attempts == 0 { // a file that is retried gets a new window
+		entry.FirstAttemptAt = 0
 	}
 	return true
 }
@@ -86,9 +97,8 @@ func expire(e *store.OutboxEntry, now int64) bool {
 // if the store does not say so yet. Read-only callers do not save that state, because
 // their clock may be wrong.
 func AsOf(e store.OutboxEntry, now int64) store.OutboxEntry {
-	if !expire(&e, now) {
-		expireApproval(&e, now)
-	}
+	expire(&e, now)
+	expireApproval(&e, now)
 	return e
 }
 
@@ -110,20 +120,24 @@ func MayDelete(e store.OutboxEntry, now int64) bool {
 //
 // Code: invalid_argument for an unknown message.
 func (n *Node) Abandon(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
-	return n.decide(ctx, messageID, now, func(tx *store.Tx, e *store.OutboxEntry) error {
+	return n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
 		denied, err := deny(tx, e, now)
 		if err != nil {
 			return err
 		}
-		switch {
-		case e.State == store.Expired && e.Restored:
-			e.Abandoned, e.Restored, e.LastError = true, false, ""
-		case !denied:
+
+		stoppedByRestore := e.State == store.Expired && e.Restored
+		if stoppedByRestore {
+			e.Abandoned = true
+			e.Restored = false
+			e.LastError = ""
+		} else if !denied {
 			abandon(e, now)
 		}
 		if err := tx.SaveOutbox(*e); err != nil {
 			return err
 		}
+
 		if err := n.reportStop(tx, *e, now); err != nil {
 			return err
 		}
@@ -136,11 +150,15 @@ func (n *Node) Abandon(ctx context.Context, messageID string, now int64) (entry 
 
 // abandon marks a pending entry as abandoned, and reports whether it did. An overdue
 // entry expires instead.
-func abandon(e *store.OutboxEntry, now int64) bool {
-	if expire(e, now) || e.State != store.Pending {
+func abandon(entry *store.OutboxEntry, now int64) bool {
+	expire(entry, now)
+	if entry.State != store.Pending {
 		return false
 	}
-	e.State, e.SettledAt, e.Abandoned = store.Expired, now, true
+
+	entry.State = store.Expired
+	entry.SettledAt = now
+	entry.Abandoned = true
 	return true
 }
 
@@ -149,16 +167,18 @@ func abandon(e *store.OutboxEntry, now int64) bool {
 // The caller must have checked the clock; see [Node.EndsByNow].
 func (n *Node) ExpireDue(ctx context.Context, now int64) error {
 	return n.store.Update(ctx, func(tx *store.Tx) error {
-		ending, err := overdue(tx, now)
+		expiring, err := overdue(tx, now)
 		if err != nil {
 			return err
 		}
-		for _, e := range ending {
-			expire(&e, now)
-			if err := tx.SaveOutbox(e); err != nil {
+
+		for _, entry := range expiring {
+			expire(&entry, now)
+			if err := tx.SaveOutbox(entry); err != nil {
 				return err
 			}
 		}
+
 		if err := tx.RecallOutbox(now); err != nil {
 			return err
 		}
@@ -173,35 +193,49 @@ func (n *Node) ExpireDue(ctx context.Context, now int64) error {
 // storage_failed.
 func (n *Node) EndsByNow(ctx context.Context, now int64) (ends bool, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		started, err := overdue(tx, now)
+		expiring, err := overdue(tx, now)
 		if err != nil {
 			return err
 		}
-		held, err := tx.OutboxHeld(now)
-		ends = len(started)+len(held) > 0
-		return err
+		unapproved, err := tx.OutboxHeld(now)
+		if err != nil {
+			return err
+		}
+
+		ends = len(expiring) > 0 || len(unapproved) > 0
+		return nil
 	})
 	return ends, err
 }
 
 // overdue returns the pending entries whose retries have ended.
 func overdue(tx *store.Tx, now int64) ([]store.OutboxEntry, error) {
-	started, err := tx.OutboxStarted(now - wire.OfflineWindowSeconds)
+	startedBy := now - wire.OfflineWindowSeconds
+	pastWindow, err := tx.OutboxStarted(startedBy)
 	if err != nil {
 		return nil, err
 	}
-	unattempted, err := tx.Uploads().StartedUnattempted(now - wire.OfflineWindowSeconds)
+
+	unfinishedFiles, err := tx.Uploads().StartedUnattempted(startedBy)
 	if err != nil {
 		return nil, err
 	}
-	late, err := tx.OutboxPastDeadline(now)
-	return slices.Concat(started, unattempted, late), err
+
+	pastDeadline, err := tx.OutboxPastDeadline(now)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(pastWindow, unfinishedFiles, pastDeadline), nil
 }
 
+// findEntry returns a message's outbox entry. Code: invalid_argument if there is none.
 func findEntry(tx *store.Tx, messageID string) (store.OutboxEntry, error) {
-	e, ok, err := tx.Outbox(messageID)
-	if err == nil && !ok {
-		err = fault.New(fault.InvalidArgument, "no message %.80q in the outbox", messageID)
+	entry, found, err := tx.Outbox(messageID)
+	if err != nil {
+		return entry, err
 	}
-	return e, err
+	if !found {
+		return entry, fault.New(fault.InvalidArgument, "no message %.80q in the outbox", messageID)
+	}
+	return entry, nil
 }

@@ -18,10 +18,14 @@ func (n *Node) PendingOn(tx *store.Tx, peer, threadID string, now int64) (string
 // checkBusy fails with thread_busy if the thread is busy.
 func (n *Node) checkBusy(tx *store.Tx, peer, threadID string, now int64) error {
 	pending, err := n.PendingOn(tx, peer, threadID, now)
-	if err == nil && pending != "" {
-		err = fault.New(fault.ThreadBusy, "message %s on thread %.80q is still waiting for its receipt", pending, threadID)
+	if err != nil {
+		return err
 	}
-	return err
+
+	if pending != "" {
+		return fault.New(fault.ThreadBusy, "message %s on thread %.80q is still waiting for its receipt", pending, threadID)
+	}
+	return nil
 }
 
 // Threads returns the thread store of a profile's rules. local is this identity's ACE
@@ -30,29 +34,36 @@ func Threads(tx *store.Tx, profileID, local string) profile.Threads {
 	return threads{tx: tx, profile: profileID, local: local}
 }
 
+// threads implements [profile.Threads] in one transaction.
 type threads struct {
-	tx             *store.Tx
-	profile, local string
+	tx      *store.Tx
+	profile string // the profile's ID
+	local   string // this identity's ACE ID
 }
 
 // Thread returns a thread with the last two entries of its history.
 func (s threads) Thread(peer, threadID string) (profile.Thread, error) {
-	row, ok, err := s.tx.Thread(s.profile, peer, threadID)
-	if err != nil || !ok {
-		return profile.Thread{}, err
-	}
-	last, err := s.tx.ThreadEntries(s.profile, peer, threadID, 2)
+	row, found, err := s.tx.Thread(s.profile, peer, threadID)
 	if err != nil {
 		return profile.Thread{}, err
 	}
-	t := profile.Thread{State: row.State, Length: row.Entries, Opener: row.Opener}
-	if len(last) > 0 {
-		t.Head = entryOf(last[0])
+	if !found {
+		return profile.Thread{}, nil
 	}
-	if len(last) > 1 {
-		t.Before = entryOf(last[1])
+
+	newest, err := s.tx.ThreadEntries(s.profile, peer, threadID, 2)
+	if err != nil {
+		return profile.Thread{}, err
 	}
-	return t, nil
+
+	thread := profile.Thread{State: row.State, Length: row.Entries, Opener: row.Opener}
+	if len(newest) > 0 {
+		thread.Head = entryOf(newest[0])
+	}
+	if len(newest) > 1 {
+		thread.Before = entryOf(newest[1])
+	}
+	return thread, nil
 }
 
 func entryOf(e store.ThreadEntry) profile.ThreadEntry {
@@ -63,20 +74,35 @@ func entryOf(e store.ThreadEntry) profile.ThreadEntry {
 func (s threads) CountOpen(peer string) (int, error) { return s.tx.CountOpenThreads(s.profile, peer) }
 
 // Append adds an entry to a thread, unless it is already in the history.
-func (s threads) Append(peer, threadID string, e profile.ThreadEntry, state string, final bool) error {
-	known, err := s.tx.HasThreadEntry(s.profile, peer, e.From, e.MessageID)
-	if err != nil || known {
-		return err
-	}
-	t, ok, err := s.tx.Thread(s.profile, peer, threadID)
+func (s threads) Append(peer, threadID string, entry profile.ThreadEntry, state string, final bool) error {
+	known, err := s.tx.HasThreadEntry(s.profile, peer, entry.From, entry.MessageID)
 	if err != nil {
 		return err
 	}
-	if !ok {
-		t = store.Thread{Profile: s.profile, Peer: peer, ThreadID: threadID, Opener: e.From}
+	if known {
+		return nil
 	}
-	t.State, t.Final, t.HeadAt = state, final, e.Timestamp
-	t.Sent = t.Sent || e.From == s.local
-	t.Entries++
-	return s.tx.SaveThread(t, store.ThreadEntry{Type: e.Type, MessageID: e.MessageID, Timestamp: e.Timestamp, Sender: e.From})
+
+	thread, found, err := s.tx.Thread(s.profile, peer, threadID)
+	if err != nil {
+		return err
+	}
+	if !found {
+		thread = store.Thread{Profile: s.profile, Peer: peer, ThreadID: threadID, Opener: entry.From}
+	}
+
+	thread.State = state
+	thread.Final = final
+	thread.HeadAt = entry.Timestamp
+	thread.Entries++
+	if entry.From == s.local {
+		thread.Sent = true
+	}
+
+	return s.tx.SaveThread(thread, store.ThreadEntry{
+		Type:      entry.Type,
+		MessageID: entry.MessageID,
+		Timestamp: entry.Timestamp,
+		Sender:    entry.From,
+	})
 }

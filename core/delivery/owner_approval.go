@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"slices"
 	"unicode/utf8"
 
 	"github.com/ace-toolkit/ace/core/audit"
@@ -34,89 +33,132 @@ func (n *Node) Approve(ctx context.Context, messageID string, now int64) (store.
 //
 // Codes: those of Approve; with a body, also invalid_body, and invalid_argument for a
 // file or a message that is already approved.
-func (n *Node) ApproveEdited(ctx context.Context, messageID string, body wire.Value, now int64) (entry store.OutboxEntry, err error) {
+func (n *Node) ApproveEdited(
+	ctx context.Context, messageID string, body wire.Value, now int64,
+) (entry store.OutboxEntry, err error) {
 	edited := body.Kind() != wire.Null
-	var peer string
-	checked := !edited
-	entry, err = n.decide(ctx, messageID, now, func(tx *store.Tx, e *store.OutboxEntry) error {
-		if !edited && e.HeldAt > 0 && !e.Abandoned && e.Reason != ReasonDenied && e.Reason != ReasonApprovalExpired && e.Reason != ReasonWithdrawn && e.State != store.PendingApproval {
+	isFirstCopy := true
+	var peer string // for the audit row of a denial
+
+	entry, err = n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
+		if !edited && wasApproved(*e) {
 			return nil
 		}
 		if err := CheckApprovable(*e, now); err != nil {
 			return err
 		}
-		if !checked { // before the first copy is queued
+
+		// Later copies of a post would fail this check, because the first one is queued by then.
+		if edited && isFirstCopy {
 			if err := checkNotSent(tx, *e); err != nil {
 				return err
 			}
-			checked = true
 		}
+		isFirstCopy = false
+
 		peer = e.Peer
-		if err := n.refuseDenied(tx, *e); err != nil {
-			return err
-		}
-		if err := n.features.Decide(tx, subjectOf(*e), feature.Approve, now); err != nil {
-			return err
-		}
-		if e.State == store.Rejected { // the trigger reports only the approval of a waiting entry
-			if err := n.reopenFile(tx, *e); err != nil {
-				return err
-			}
-			if err := tx.AddNews(store.News{At: now, Kind: store.NewsApproved, Peer: e.Peer, MessageID: e.MessageID}); err != nil {
-				return err
-			}
-		}
-		if edited {
-			if err := n.edit(tx, e, body, now); err != nil {
-				return err
-			}
-		}
-		content, err := StoredContent(*e)
-		if err != nil {
-			return err
-		}
-		e.State, e.Reason, e.CreatedAt, e.NextAttemptAt, e.SettledAt = store.Pending, "", now, now, 0
-		if !n.isLocal(*e) {
-			if err := n.mayEnqueue(tx, *e, content.Body, now); err != nil {
-				return err
-			}
-		}
-		if err := noteMessage(tx, audit.ApprovalGranted, e.Peer, e.MessageID, now); err != nil {
-			return err
-		}
-		if err := n.count(tx, subjectOf(*e), false, now); err != nil {
-			return err
-		}
-		if err := tx.Requeue(e.MessageID, now); err != nil {
-			return err
-		}
-		return n.finishApproval(tx, e, featureEntry(*e, content.Body), now)
+		return n.approveEntry(tx, e, body, now)
 	})
 	return entry, n.noteDenial(ctx, peer, err, now)
 }
 
-// refuseDenied applies the deny rules to a held message, as to a new one from its author. The
-// owner may have added one since the hold, or since this process read the policy. If a rule
-// cannot be applied, the approval decides.
-//
-// Code: not_permitted with a [*policy.Denied].
-func (n *Node) refuseDenied(tx *store.Tx, e store.OutboxEntry) error {
-	review, err := tx.Review(e.Peer, e.MessageID)
+// wasApproved reports whether the owner has approved a held entry, and nobody has abandoned it since.
+func wasApproved(entry store.OutboxEntry) bool {
+	switch entry.Reason {
+	case ReasonDenied, ReasonApprovalExpired, ReasonWithdrawn:
+		return false
+	}
+
+	wasHeld := entry.HeldAt > 0
+	return wasHeld && entry.State != store.PendingApproval && !entry.Abandoned
+}
+
+// approveEntry approves one held entry. It replaces the entry's body unless body is null.
+func (n *Node) approveEntry(tx *store.Tx, entry *store.OutboxEntry, body wire.Value, now int64) error {
+	if err := n.refuseDenied(tx, *entry); err != nil {
+		return err
+	}
+	if err := n.features.Decide(tx, subjectOf(*entry), feature.Approve, now); err != nil {
+		return err
+	}
+
+	periodHasExpired := entry.State == store.Rejected
+	if periodHasExpired {
+		if err := n.reopenFile(tx, *entry); err != nil {
+			return err
+		}
+
+		// The store's trigger reports only the approval of an entry that is still waiting.
+		news := store.News{At: now, Kind: store.NewsApproved, Peer: entry.Peer, MessageID: entry.MessageID}
+		if err := tx.AddNews(news); err != nil {
+			return err
+		}
+	}
+
+	if body.Kind() != wire.Null {
+		if err := n.edit(tx, entry, body, now); err != nil {
+			return err
+		}
+	}
+	return n.queueApproved(tx, entry, now)
+}
+
+// queueApproved moves an approved entry to the end of the outbox, if it passes the checks of a
+// new message.
+func (n *Node) queueApproved(tx *store.Tx, entry *store.OutboxEntry, now int64) error {
+	content, err := StoredContent(*entry)
 	if err != nil {
 		return err
 	}
-	policies := []policy.Policy{n.policy()}
-	if saved := n.second.Load(); saved != nil {
-		policies = append(policies, (*saved)())
+
+	entry.State = store.Pending
+	entry.Reason = ""
+	entry.CreatedAt = now
+	entry.NextAttemptAt = now
+	entry.SettledAt = 0
+	if !n.isLocal(*entry) {
+		if err := n.mayEnqueue(tx, *entry, content.Body, now); err != nil {
+			return err
+		}
 	}
+
+	if err := noteMessage(tx, audit.ApprovalGranted, entry.Peer, entry.MessageID, now); err != nil {
+		return err
+	}
+	if err := n.count(tx, subjectOf(*entry), false, now); err != nil {
+		return err
+	}
+
+	if err := tx.Requeue(entry.MessageID, now); err != nil {
+		return err
+	}
+	return n.finishApproval(tx, entry, featureEntry(*entry, content.Body), now)
+}
+
+// refuseDenied applies the deny rules to a held message, as to a new one from its author. The
+// owner may have added a rule since the hold, or since this process read the policy. A rule that
+// cannot be applied does not prevent the approval.
+//
+// Code: not_permitted with a [*policy.Denied].
+func (n *Node) refuseDenied(tx *store.Tx, entry store.OutboxEntry) error {
+	review, err := tx.Review(entry.Peer, entry.MessageID)
+	if err != nil {
+		return err
+	}
+
+	policies := []policy.Policy{n.policy()}
+	if saved, ok := n.loadSavedPolicy(); ok {
+		policies = append(policies, saved)
+	}
+
 	for _, p := range policies {
 		p.Sender = policy.Sender(review.Sender)
-		decision, err := p.Decide(policy.Out, e.Peer, e.Type, n.names(tx, subjectOf(e)))
+		decision, err := p.Decide(policy.Out, entry.Peer, entry.Type, n.names(tx, subjectOf(entry)))
 		if err != nil && !errors.Is(err, fault.InvalidArgument) {
 			return err
 		}
 		if decision.Do == policy.Deny {
-			return fault.Wrap(fault.NotPermitted, &policy.Denied{Rule: decision.Rule, Type: e.Type})
+			return fault.Wrap(fault.NotPermitted, &policy.Denied{Rule: decision.Rule, Type: entry.Type})
 		}
 	}
 	return nil
@@ -126,38 +168,47 @@ func (n *Node) refuseDenied(tx *store.Tx, e store.OutboxEntry) error {
 // after the approval period, except for a message whose lifetime has ended. A file also
 // needs its copy; see [store.Tx.CanReopenFile]. Code: invalid_argument.
 func CheckApprovable(e store.OutboxEntry, now int64) error {
-	switch e = AsOf(e, now); {
+	e = AsOf(e, now)
+	switch {
 	case e.State == store.PendingApproval:
 		return nil
 	case e.Reason != ReasonApprovalExpired:
 		return fault.New(fault.InvalidArgument, "message %s is not waiting for approval", e.MessageID)
 	case e.Deadline != 0 && now >= e.Deadline:
-		return fault.New(fault.InvalidArgument, "the lifetime of message %s has ended, so it must be written again", e.MessageID)
+		return fault.New(fault.InvalidArgument,
+			"the lifetime of message %s has ended, so it must be written again", e.MessageID)
 	}
 	return nil
 }
 
 // edit replaces the body of a held entry, and keeps the original in its review.
-func (n *Node) edit(tx *store.Tx, e *store.OutboxEntry, body wire.Value, now int64) error {
-	if e.Damaged != nil {
-		return e.Damaged
+func (n *Node) edit(tx *store.Tx, entry *store.OutboxEntry, body wire.Value, now int64) error {
+	if entry.Damaged != nil {
+		return entry.Damaged
 	}
-	content, err := n.encodeContent(Message{Type: e.Type, ThreadID: e.ThreadID, Body: body})
-	if err != nil || bytes.Equal(content, e.Content) {
-		return err
-	}
-	review, err := tx.Review(e.Peer, e.MessageID)
+
+	content, err := n.encodeContent(Message{Type: entry.Type, ThreadID: entry.ThreadID, Body: body})
 	if err != nil {
 		return err
 	}
-	review.Original, e.Content = e.Content, content
-	if err := tx.SetReview(e.Peer, e.MessageID, review); err != nil {
+	if bytes.Equal(content, entry.Content) {
+		return nil
+	}
+
+	review, err := tx.Review(entry.Peer, entry.MessageID)
+	if err != nil {
 		return err
 	}
-	if err := tx.ReplaceHeld(e.Peer, e.MessageID, content); err != nil {
+	review.Original = entry.Content
+	if err := tx.SetReview(entry.Peer, entry.MessageID, review); err != nil {
 		return err
 	}
-	return noteMessage(tx, audit.ApprovalEdited, e.Peer, e.MessageID, now)
+
+	entry.Content = content
+	if err := tx.ReplaceHeld(entry.Peer, entry.MessageID, content); err != nil {
+		return err
+	}
+	return noteMessage(tx, audit.ApprovalEdited, entry.Peer, entry.MessageID, now)
 }
 
 // MaxNoteLength limits the reason for a denial, in characters.
@@ -176,11 +227,15 @@ func (n *Node) Deny(ctx context.Context, messageID string, now int64) (store.Out
 //
 // Code: as for Deny; also for a note that is longer than [MaxNoteLength] or not UTF-8,
 // and for a new note on a message that is already denied.
-func (n *Node) DenyWithNote(ctx context.Context, messageID, note string, now int64) (entry store.OutboxEntry, err error) {
+func (n *Node) DenyWithNote(
+	ctx context.Context, messageID, note string, now int64,
+) (entry store.OutboxEntry, err error) {
 	if !utf8.ValidString(note) || utf8.RuneCountInString(note) > MaxNoteLength {
-		return entry, fault.New(fault.InvalidArgument, "the reason must be UTF-8 text of at most %d characters", MaxNoteLength)
+		return entry, fault.New(fault.InvalidArgument,
+			"the reason must be UTF-8 text of at most %d characters", MaxNoteLength)
 	}
-	return n.decide(ctx, messageID, now, func(tx *store.Tx, e *store.OutboxEntry) error {
+
+	return n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
 		review, err := tx.Review(e.Peer, e.MessageID)
 		if err != nil {
 			return err
@@ -188,6 +243,7 @@ func (n *Node) DenyWithNote(ctx context.Context, messageID, note string, now int
 		if e.Reason == ReasonApprovalExpired { // the owner can still decide
 			e.State = store.PendingApproval
 		}
+
 		if note != "" && e.State == store.PendingApproval {
 			review.Note = note
 			if err := tx.SetReview(e.Peer, e.MessageID, review); err != nil {
@@ -197,11 +253,14 @@ func (n *Node) DenyWithNote(ctx context.Context, messageID, note string, now int
 				return err
 			}
 		}
+
 		denied, err := deny(tx, e, now)
 		if err != nil {
 			return err
 		}
-		if !denied && (e.Reason != ReasonDenied || note != "" && note != review.Note) {
+
+		repeatsDenial := e.Reason == ReasonDenied && (note == "" || note == review.Note)
+		if !denied && !repeatsDenial {
 			return fault.New(fault.InvalidArgument, "message %s is not waiting for approval", e.MessageID)
 		}
 		return n.reportStop(tx, *e, now)
@@ -211,20 +270,28 @@ func (n *Node) DenyWithNote(ctx context.Context, messageID, note string, now int
 // AbandonAsAgent is [Node.Abandon] for a caller that may not decide for the owner. A
 // held message is rejected with [ReasonWithdrawn].
 func (n *Node) AbandonAsAgent(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
-	return n.decide(ctx, messageID, now, func(tx *store.Tx, e *store.OutboxEntry) (err error) {
-		if AsOf(*e, now).State == store.PendingApproval {
-			e.State, e.SettledAt, e.Reason = store.Rejected, now, ReasonWithdrawn
-			err = noteMessage(tx, audit.ApprovalWithdrawn, e.Peer, e.MessageID, now)
-		} else if abandon(e, now) {
-			if err = tx.SaveOutbox(*e); err == nil {
-				err = tx.CancelExpiredFile(e.MessageID)
-			}
-		}
-		if err != nil {
+	return n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
+		if err := withdrawOrAbandon(tx, e, now); err != nil {
 			return err
 		}
 		return n.reportStop(tx, *e, now)
 	})
+}
+
+// withdrawOrAbandon withdraws an entry that awaits approval, or abandons a pending one.
+func withdrawOrAbandon(tx *store.Tx, entry *store.OutboxEntry, now int64) error {
+	if AsOf(*entry, now).State == store.PendingApproval {
+		rejectHeld(entry, ReasonWithdrawn, now)
+		return noteMessage(tx, audit.ApprovalWithdrawn, entry.Peer, entry.MessageID, now)
+	}
+
+	if abandoned := abandon(entry, now); !abandoned {
+		return nil
+	}
+	if err := tx.SaveOutbox(*entry); err != nil {
+		return err
+	}
+	return tx.CancelExpiredFile(entry.MessageID)
 }
 
 // reportStop tells the features that the owner or the author has stopped a message, unless
@@ -238,53 +305,65 @@ func (n *Node) reportStop(tx *store.Tx, e store.OutboxEntry, now int64) error {
 
 // decide applies a decision to an entry and saves the entry, in one transaction. A decision about
 // a held copy of a post applies to all of its held copies.
-func (n *Node) decide(ctx context.Context, messageID string, now int64, decide func(*store.Tx, *store.OutboxEntry) error) (entry store.OutboxEntry, err error) {
+func (n *Node) decide(
+	ctx context.Context, messageID string, apply func(*store.Tx, *store.OutboxEntry) error,
+) (decided store.OutboxEntry, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		e, err := findEntry(tx, messageID)
+		entry, err := findEntry(tx, messageID)
 		if err != nil {
 			return err
 		}
-		entries, err := decidedTogether(tx, e)
+		entries, err := decidedTogether(tx, entry)
 		if err != nil {
 			return err
 		}
-		if err := decideAll(tx, entries, decide, now); err != nil {
+
+		if err := decideAll(tx, entries, apply); err != nil {
 			return err
 		}
-		entry = entries[slices.IndexFunc(entries, func(e store.OutboxEntry) bool { return e.MessageID == messageID })]
+		decided = entries[0]
 		return nil
 	})
-	return entry, err
+	return decided, err
 }
 
 // deny rejects an entry if it is awaiting approval, and reports whether it did.
-func deny(tx *store.Tx, e *store.OutboxEntry, now int64) (denied bool, err error) {
-	if e.State != store.PendingApproval {
+func deny(tx *store.Tx, entry *store.OutboxEntry, now int64) (denied bool, err error) {
+	if entry.State != store.PendingApproval {
 		return false, nil
 	}
-	e.State, e.SettledAt, e.Reason = store.Rejected, now, ReasonDenied
-	return true, noteMessage(tx, audit.ApprovalDenied, e.Peer, e.MessageID, now)
+
+	rejectHeld(entry, ReasonDenied, now)
+	return true, noteMessage(tx, audit.ApprovalDenied, entry.Peer, entry.MessageID, now)
 }
 
 // expireApproval rejects an entry whose approval period has expired.
-func expireApproval(e *store.OutboxEntry, now int64) {
-	if e.State == store.PendingApproval && now >= e.HeldUntil {
-		e.State, e.SettledAt, e.Reason = store.Rejected, e.HeldUntil, ReasonApprovalExpired
+func expireApproval(entry *store.OutboxEntry, now int64) {
+	if entry.State == store.PendingApproval && now >= entry.HeldUntil {
+		rejectHeld(entry, ReasonApprovalExpired, entry.HeldUntil)
 	}
+}
+
+// rejectHeld marks a held entry as rejected for a local reason. The caller saves it.
+func rejectHeld(entry *store.OutboxEntry, reason string, at int64) {
+	entry.State = store.Rejected
+	entry.SettledAt = at
+	entry.Reason = reason
 }
 
 // rejectOverdue rejects and saves all entries whose approval period has expired.
 func rejectOverdue(tx *store.Tx, now int64) error {
-	overdue, err := tx.OutboxHeld(now)
+	unapproved, err := tx.OutboxHeld(now)
 	if err != nil {
 		return err
 	}
-	for _, e := range overdue {
-		expireApproval(&e, now)
-		if err := noteMessage(tx, audit.ApprovalExpired, e.Peer, e.MessageID, now); err != nil {
+
+	for _, entry := range unapproved {
+		expireApproval(&entry, now)
+		if err := noteMessage(tx, audit.ApprovalExpired, entry.Peer, entry.MessageID, now); err != nil {
 			return err
 		}
-		if err := tx.SaveOutbox(e); err != nil {
+		if err := tx.SaveOutbox(entry); err != nil {
 			return err
 		}
 	}

@@ -27,40 +27,51 @@ type Deletion struct {
 // The state of threads is unchanged. An error leaves the earlier batches deleted.
 func (n *Node) DeleteMail(ctx context.Context, positions []int64, now int64) (total Deletion, err error) {
 	for batch := range slices.Chunk(positions, eraseBatch) {
-		var d Deletion
+		var counts Deletion
 		err := n.store.Update(ctx, func(tx *store.Tx) error {
 			for _, position := range batch {
-				if err := n.deleteAt(tx, position, &d, now); err != nil {
+				if err := n.deleteAt(tx, position, &counts, now); err != nil {
 					return err
 				}
 			}
-			return notePruned(tx, int64(d.Deleted), now)
+			return notePruned(tx, int64(counts.Deleted), now)
 		})
 		if err != nil {
 			return total, err
 		}
-		total = Deletion{total.Deleted + d.Deleted, total.Kept + d.Kept}
+
+		total.Deleted += counts.Deleted
+		total.Kept += counts.Kept
 	}
 	return total, nil
 }
 
-func (n *Node) deleteAt(tx *store.Tx, position int64, d *Deletion, now int64) error {
+// deleteAt deletes or keeps the message at a position of the mailbox index, and adds it to counts.
+func (n *Node) deleteAt(tx *store.Tx, position int64, counts *Deletion, now int64) error {
 	rows, err := tx.MailBetween(position, position)
-	if err != nil || len(rows) == 0 { // deleted since it was listed
+	if err != nil {
 		return err
 	}
+	if len(rows) == 0 {
+		return nil // the message was deleted after it was listed
+	}
 	row := rows[0]
-	if _, _, governed := n.profiles.CommitRule(row.Type); governed && row.Outgoing() {
+
+	_, _, governed := n.profiles.CommitRule(row.Type)
+	if governed && row.Outgoing() {
 		entry, err := tx.OutgoingMail(row)
 		if err != nil {
 			return err
 		}
-		if posted := entry.Attempts > 0 || entry.ClaimedUntil != 0; posted && !MayDelete(AsOf(entry, now), now) {
-			d.Kept++
+
+		mayHaveLeft := entry.Attempts > 0 || entry.ClaimedUntil != 0
+		if mayHaveLeft && !MayDelete(AsOf(entry, now), now) {
+			counts.Kept++
 			return nil
 		}
 	}
-	d.Deleted++
+
+	counts.Deleted++
 	return tx.DeleteMail(row, now)
 }
 
@@ -74,49 +85,66 @@ func (n *Node) Erase(ctx context.Context, id string, now int64) (deleted int, er
 	if !wire.IsACEID(id) {
 		return 0, fault.New(fault.InvalidArgument, "%.80q is not an ACE ID", id)
 	}
-	for more := true; more; {
-		var rows []store.Mail
+
+	for {
+		var count int
 		err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
-			if err := n.CheckPetname(tx, id, ""); err != nil {
-				return err
-			}
-			if rows, err = tx.MailWith(id, eraseBatch); err != nil {
-				return err
-			}
-			for _, row := range rows {
-				if err := tx.DeleteMail(row, now); err != nil {
-					return err
-				}
-			}
-			if more = len(rows) == eraseBatch; more {
-				return nil
-			}
-			if err := n.features.Forget(tx, id, true, now); err != nil {
-				return err
-			}
-			return eraseContact(tx, id, now) // last, so that the petname works until the end
+			count, err = n.eraseNextBatch(tx, id, now)
+			return err
 		})
 		if err != nil {
 			return deleted, err
 		}
-		deleted += len(rows)
+
+		deleted += count
+		if count < eraseBatch {
+			return deleted, nil
+		}
 	}
-	return deleted, nil
 }
 
+// eraseNextBatch deletes up to eraseBatch of a peer's messages and returns their number. If there
+// are fewer, it also erases the contact. That comes last, so that the petname works until the end.
+func (n *Node) eraseNextBatch(tx *store.Tx, id string, now int64) (int, error) {
+	if err := n.CheckPetname(tx, id, ""); err != nil {
+		return 0, err
+	}
+
+	rows, err := tx.MailWith(id, eraseBatch)
+	if err != nil {
+		return 0, err
+	}
+	for _, row := range rows {
+		if err := tx.DeleteMail(row, now); err != nil {
+			return 0, err
+		}
+	}
+	if len(rows) == eraseBatch {
+		return len(rows), nil
+	}
+
+	if err := n.features.Forget(tx, id, true, now); err != nil {
+		return 0, err
+	}
+	return len(rows), eraseContact(tx, id, now)
+}
+
+// eraseContact deletes a contact and its history. A blocked peer stays blocked.
 func eraseContact(tx *store.Tx, id string, now int64) error {
-	row, _, err := tx.Contact(id, now)
+	contact, _, err := tx.Contact(id, now)
 	if err != nil {
 		return err
 	}
+
 	if err := tx.ErasePeer(id, now); err != nil {
 		return err
 	}
 	if err := removeContact(tx, id); err != nil {
 		return err
 	}
-	if row.State == string(admission.Blocked) { // only unblocking clears the row (05#blocks)
-		if err := tx.SetContact(row); err != nil {
+
+	if contact.State == string(admission.Blocked) { // only unblocking clears the row (05#blocks)
+		if err := tx.SetContact(contact); err != nil {
 			return err
 		}
 	}

@@ -46,13 +46,14 @@ func (n *Node) MaySend(ctx context.Context, to, messageType string, now int64) e
 	return n.noteDenial(ctx, to, err, now)
 }
 
-// noteDenial logs failure if it is a denial by the policy, and returns it.
+// noteDenial returns failure, after adding an audit row if it is a denial by the policy.
 func (n *Node) noteDenial(ctx context.Context, to string, failure error, now int64) error {
-	var denied *policy.Denied
-	if !errors.As(failure, &denied) {
+	if _, denied := errors.AsType[*policy.Denied](failure); !denied {
 		return failure
 	}
-	return errors.Join(failure, n.store.Update(ctx, func(tx *store.Tx) error { return note(tx, audit.MessageDenied, to, now) }))
+
+	err := n.store.Update(ctx, func(tx *store.Tx) error { return note(tx, audit.MessageDenied, to, now) })
+	return errors.Join(failure, err)
 }
 
 // judgeOutgoing is the one decision on content that is about to leave. It returns nil if
@@ -63,93 +64,149 @@ func (n *Node) noteDenial(ctx context.Context, to string, failure error, now int
 // changed it since the process started, for example during an upload.
 //
 // Codes: not_permitted with a [*policy.Denied], invalid_argument.
-func (n *Node) judgeOutgoing(tx *store.Tx, m feature.Message, search secretSearch, now int64) (needs *policy.NeedsApproval, err error) {
-	policies := []policy.Policy{n.policy()}
-	sender := policies[0].Sender
-	if saved := n.second.Load(); saved != nil && sender.IsAutomatic() {
-		policies = append(policies, (*saved)())
+func (n *Node) judgeOutgoing(
+	tx *store.Tx, m feature.Message, search secretSearch, now int64,
+) (*policy.NeedsApproval, error) {
+	current := n.policy()
+	policies := []policy.Policy{current}
+	if !current.Sender.IsAutomatic() { // the owner has no budget, and may send secrets
+		return n.judgeRules(tx, policies, m)
 	}
-	for _, p := range policies {
-		p.Sender = sender
-		decision, err := p.Decide(policy.Out, m.Peer, m.Type, n.names(tx, m))
-		switch {
-		case err != nil:
-			return nil, err
-		case decision.Do == policy.Deny:
-			return nil, fault.Wrap(fault.NotPermitted, &policy.Denied{Rule: decision.Rule, Type: m.Type})
-		case decision.Do == policy.Ask:
-			needs = &policy.NeedsApproval{Rule: decision.Rule}
-		}
+
+	if saved, ok := n.loadSavedPolicy(); ok {
+		saved.Sender = current.Sender
+		policies = append(policies, saved)
 	}
-	if !sender.IsAutomatic() {
-		return needs, nil
-	}
-	if secret, err := judgeSecrets(policies, m.Type, search); err != nil || secret != nil || needs != nil {
-		return cmp.Or(secret, needs), err
-	}
-	account, counted, err := n.features.Account(tx, m)
-	if err != nil || counted {
+
+	heldByRule, err := n.judgeRules(tx, policies, m)
+	if err != nil {
 		return nil, err
 	}
-	count := func(peer string, seconds int64) (int64, error) { return tx.CountAutomatic(peer, seconds, now) }
-	for _, p := range slices.CompactFunc(policies, func(a, b policy.Policy) bool { return a.Budget == b.Budget }) {
-		if ok, err := p.Budget.Allows(account, count); err != nil || !ok {
-			return &policy.NeedsApproval{}, err
+	heldForSecret, err := judgeSecrets(policies, m.Type, search)
+	if err != nil {
+		return nil, err
+	}
+
+	if held := cmp.Or(heldForSecret, heldByRule); held != nil {
+		return held, nil
+	}
+	return n.judgeBudget(tx, policies, m, now)
+}
+
+// judgeRules fails if a rule of any policy denies a message, and asks for approval if a rule does.
+func (n *Node) judgeRules(tx *store.Tx, policies []policy.Policy, m feature.Message) (*policy.NeedsApproval, error) {
+	var held *policy.NeedsApproval
+	for _, p := range policies {
+		decision, err := p.Decide(policy.Out, m.Peer, m.Type, n.names(tx, m))
+		if err != nil {
+			return nil, err
+		}
+
+		switch decision.Do {
+		case policy.Deny:
+			return nil, fault.Wrap(fault.NotPermitted, &policy.Denied{Rule: decision.Rule, Type: m.Type})
+		case policy.Ask:
+			held = &policy.NeedsApproval{Rule: decision.Rule}
 		}
 	}
-	return nil, nil
+	return held, nil
 }
 
 // judgeSecrets applies the strictest of the policies' actions for secrets.
 func judgeSecrets(policies []policy.Policy, messageType string, search secretSearch) (*policy.NeedsApproval, error) {
-	anyHas := func(do policy.Action) bool {
-		return slices.ContainsFunc(policies, func(p policy.Policy) bool { return p.Secrets == do })
-	}
-	if !anyHas(policy.Ask) && !anyHas(policy.Deny) {
+	asks := slices.ContainsFunc(policies, func(p policy.Policy) bool { return p.Secrets == policy.Ask })
+	denies := slices.ContainsFunc(policies, func(p policy.Policy) bool { return p.Secrets == policy.Deny })
+	if !asks && !denies {
 		return nil, nil
 	}
-	switch secret, err := search(); {
-	case err != nil || secret == "":
+
+	secret, err := search()
+	if err != nil {
 		return nil, err
-	case anyHas(policy.Deny):
+	}
+
+	switch {
+	case secret == "":
+		return nil, nil
+	case denies:
 		return nil, fault.Wrap(fault.NotPermitted, &policy.Denied{Type: messageType, Secret: secret})
 	default:
 		return &policy.NeedsApproval{Secret: secret}, nil
 	}
 }
 
+// judgeBudget asks for approval if a message would exceed the budget of any policy.
+func (n *Node) judgeBudget(
+	tx *store.Tx, policies []policy.Policy, m feature.Message, now int64,
+) (*policy.NeedsApproval, error) {
+	account, alreadyCounted, err := n.features.Account(tx, m)
+	if err != nil {
+		return nil, err
+	}
+	if alreadyCounted {
+		return nil, nil
+	}
+
+	count := func(peer string, seconds int64) (int64, error) { return tx.CountAutomatic(peer, seconds, now) }
+	sameBudget := func(a, b policy.Policy) bool { return a.Budget == b.Budget }
+	for _, p := range slices.CompactFunc(policies, sameBudget) {
+		allowed, err := p.Budget.Allows(account, count)
+		if err != nil {
+			return nil, err
+		}
+		if !allowed {
+			return &policy.NeedsApproval{}, nil
+		}
+	}
+	return nil, nil
+}
+
 // underPolicy judges a new entry, which stays pending or is marked as awaiting approval.
 //
 // Codes: those of judgeOutgoing.
-func (n *Node) underPolicy(tx *store.Tx, entry store.OutboxEntry, search secretSearch, now int64) (store.OutboxEntry, error) {
-	needs, err := n.judgeOutgoing(tx, subjectOf(entry), search, now)
-	if err != nil || needs == nil {
+func (n *Node) underPolicy(
+	tx *store.Tx, entry store.OutboxEntry, search secretSearch, now int64,
+) (store.OutboxEntry, error) {
+	held, err := n.judgeOutgoing(tx, subjectOf(entry), search, now)
+	if err != nil {
 		return entry, err
 	}
-	entry.State, entry.HeldAt, entry.HeldUntil = store.PendingApproval, now, now+n.policy().TTL()
+	if held == nil {
+		return entry, nil
+	}
+
+	entry.State = store.PendingApproval
+	entry.HeldAt = now
+	entry.HeldUntil = now + n.policy().TTL()
 	if entry.Deadline != 0 {
 		entry.HeldUntil = min(entry.HeldUntil, entry.Deadline)
 	}
+
 	switch {
-	case needs.Secret != "":
-		entry.Reason, entry.Secret = ReasonSecret, needs.Secret
-	case needs.Rule == 0:
+	case held.Secret != "":
+		entry.Reason = ReasonSecret
+		entry.Secret = held.Secret
+	case held.Rule == 0: // neither a secret nor a rule holds the message
 		entry.Reason = ReasonOverBudget
 	}
 	return entry, nil
 }
 
-// passSearched judges content that cannot be held, and counts it toward the budget. The
-// owner's own command is its approval.
+// passSearched applies the policy to content that cannot wait for approval, and counts it toward
+// the budget. If the content needs approval, an agent or a handler is refused.
 //
 // Codes: those of judgeOutgoing; not_permitted with a [*policy.NeedsApproval].
 func (n *Node) passSearched(tx *store.Tx, m feature.Message, search secretSearch, now int64) error {
-	needs, err := n.judgeOutgoing(tx, m, search, now)
-	switch {
-	case err != nil || !n.policy().Sender.IsAutomatic():
+	needsApproval, err := n.judgeOutgoing(tx, m, search, now)
+	if err != nil {
 		return err
-	case needs != nil:
-		return fault.Wrap(fault.NotPermitted, needs)
+	}
+
+	if !n.policy().Sender.IsAutomatic() {
+		return nil // the owner's own command counts as the approval
+	}
+	if needsApproval != nil {
+		return fault.Wrap(fault.NotPermitted, needsApproval)
 	}
 	return n.count(tx, m, true, now)
 }
@@ -162,20 +219,31 @@ func (n *Node) passNote(tx *store.Tx, peer, note string, now int64) error {
 	if note == "" || !n.policy().Sender.IsAutomatic() {
 		return nil
 	}
-	return n.passSearched(tx, feature.Message{Peer: peer, Type: profile.TextType}, func() (string, error) { return secretIn(wire.NewString(note), "the note"), nil }, now)
+
+	asText := feature.Message{Peer: peer, Type: profile.TextType}
+	search := func() (string, error) { return secretIn(wire.NewString(note), "the note"), nil }
+	return n.passSearched(tx, asText, search, now)
 }
 
-// recordSender records who wrote an entry that has just been stored.
+// recordSender records who wrote an entry that has just been stored: in the budget if the entry
+// may leave, or for the owner's review if it is held.
 func (n *Node) recordSender(tx *store.Tx, entry store.OutboxEntry, now int64) error {
 	sender := cmp.Or(n.policy().Sender, policy.Owner)
-	if entry.State == store.PendingApproval {
-		held := store.Audit{At: now, Event: audit.ApprovalHeld, Code: entry.Reason, Peer: entry.Peer, MessageID: entry.MessageID}
-		if err := tx.AddAudit(held); err != nil {
-			return err
-		}
-		return tx.SetReview(entry.Peer, entry.MessageID, store.Review{Sender: string(sender)})
+	if entry.State != store.PendingApproval {
+		return n.count(tx, subjectOf(entry), sender.IsAutomatic(), now)
 	}
-	return n.count(tx, subjectOf(entry), sender.IsAutomatic(), now)
+
+	held := store.Audit{
+		At:        now,
+		Event:     audit.ApprovalHeld,
+		Code:      entry.Reason,
+		Peer:      entry.Peer,
+		MessageID: entry.MessageID,
+	}
+	if err := tx.AddAudit(held); err != nil {
+		return err
+	}
+	return tx.SetReview(entry.Peer, entry.MessageID, store.Review{Sender: string(sender)})
 }
 
 // AlsoWithhold quarantines the incoming messages that a second policy denies. What an
@@ -183,32 +251,45 @@ func (n *Node) recordSender(tx *store.Tx, entry store.OutboxEntry, now int64) er
 // inside its transaction.
 func (n *Node) AlsoWithhold(saved func() policy.Policy) { n.second.Store(&saved) }
 
+// loadSavedPolicy returns the second policy of [Node.AlsoWithhold], if there is one.
+func (n *Node) loadSavedPolicy() (policy.Policy, bool) {
+	load := n.second.Load()
+	if load == nil {
+		return policy.Policy{}, false
+	}
+	return (*load)(), true
+}
+
 // Release moves a quarantined message to the end of the inbox.
 //
 // Codes: invalid_argument if no message has the number, storage_failed if it is
 // damaged.
 func (n *Node) Release(ctx context.Context, number, now int64) (released store.Withheld, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		w, ok, err := tx.WithheldMessage(number)
-		switch {
-		case err != nil:
-			return err
-		case !ok:
-			return fault.New(fault.InvalidArgument, "no message in quarantine has the number %d", number)
-		case w.Damaged != nil:
-			return w.Damaged
-		}
-		body, err := wire.Parse(w.Body, wire.MaxJSONDepth)
+		withheld, found, err := tx.WithheldMessage(number)
 		if err != nil {
-			return fault.Wrapf(fault.StorageFailed, err, "message %s", w.MessageID)
-		}
-		if err := n.addMessage(tx, w.Message, body, now); err != nil {
 			return err
 		}
-		if err := noteMessage(tx, audit.QuarantineReleased, w.Peer, w.MessageID, now); err != nil {
+		if !found {
+			return fault.New(fault.InvalidArgument, "no message in quarantine has the number %d", number)
+		}
+		if withheld.Damaged != nil {
+			return withheld.Damaged
+		}
+
+		body, err := wire.Parse(withheld.Body, wire.MaxJSONDepth)
+		if err != nil {
+			return fault.Wrapf(fault.StorageFailed, err, "message %s", withheld.MessageID)
+		}
+
+		if err := n.addMessage(tx, withheld.Message, body, now); err != nil {
 			return err
 		}
-		released = w
+		if err := noteMessage(tx, audit.QuarantineReleased, withheld.Peer, withheld.MessageID, now); err != nil {
+			return err
+		}
+
+		released = withheld
 		_, err = tx.DropWithheld(number)
 		return err
 	})

@@ -30,14 +30,22 @@ func (n *Node) CheckPetname(tx *store.Tx, peer, name string) error {
 	if err != nil {
 		return err
 	}
-	return n.checkNaming(tx, n.guardedNames(), func() error { return BindName(tx, peer, name) }, peer, holder)
+
+	bind := func() error { return BindName(tx, peer, name) }
+	return n.checkNaming(tx, n.guardedNames(), bind, peer, holder)
 }
 
 // checkPairingName is [Node.CheckPetname] for the name that a pairing gives later, perhaps in
-// the owner's own process. It passes a pairing that gives its name only if the owner agrees.
+// the owner's own process. A name that still needs the owner's agreement is not checked.
 func (n *Node) checkPairingName(tx *store.Tx, p Pairing) error {
-	if agreed, err := p.mayBind(tx); err != nil || !agreed || p.Confirm || p.Petname == "" {
+	mayBind, err := p.mayBind(tx)
+	if err != nil {
 		return err
+	}
+
+	needsOwner := !mayBind || p.Confirm
+	if needsOwner || p.Petname == "" {
+		return nil
 	}
 	return n.CheckPetname(tx, cmp.Or(p.Peer, unknownPeer), p.Petname)
 }
@@ -49,25 +57,34 @@ func (n *Node) checkNaming(tx *store.Tx, names []string, change func() error, pe
 	if len(names) == 0 {
 		return nil
 	}
+
 	peers = append(peers, unknownPeer)
 	before, err := n.resolveForPeers(tx, names, peers)
 	if err != nil {
 		return err
 	}
-	undo := errors.New("undo the change")
+
+	// Try rolls back when its function fails, so the function fails on purpose.
+	errUndo := errors.New("undo the change")
 	var after [][]string
 	err = tx.ForFeature().Try(func() (err error) {
-		if err = change(); err == nil {
-			after, err = n.resolveForPeers(tx, names, peers)
+		if err := change(); err != nil {
+			return err
 		}
-		return cmp.Or(err, undo)
+		after, err = n.resolveForPeers(tx, names, peers)
+		if err != nil {
+			return err
+		}
+		return errUndo
 	})
-	if !errors.Is(err, undo) {
+	if !errors.Is(err, errUndo) {
 		return err
 	}
+
 	for i, name := range names {
 		if !slices.Equal(before[i], after[i]) {
-			return fault.Wrapf(fault.NotPermitted, ErrChangesPolicy, "this would change to whom the policy's rule for %.80q applies", name)
+			return fault.Wrapf(fault.NotPermitted, ErrChangesPolicy,
+				"this would change to whom the policy's rule for %.80q applies", name)
 		}
 	}
 	return nil
@@ -80,31 +97,28 @@ func (n *Node) guardedNames() (names []string) {
 	if n.policy().Sender != policy.Agent {
 		return nil
 	}
+
 	rules := n.policy().Rules
-	if saved := n.second.Load(); saved != nil {
-		rules = slices.Concat(rules, (*saved)().Rules)
+	if saved, ok := n.loadSavedPolicy(); ok {
+		rules = slices.Concat(rules, saved.Rules)
 	}
-	for _, r := range rules {
-		if r.Peer != "" && !wire.IsACEID(r.Peer) && !strings.Contains(r.Peer, "@") && !slices.Contains(names, r.Peer) {
-			names = append(names, r.Peer)
+
+	for _, rule := range rules {
+		isHandle := strings.Contains(rule.Peer, "@")
+		isLocalName := rule.Peer != "" && !wire.IsACEID(rule.Peer) && !isHandle
+		if isLocalName && !slices.Contains(names, rule.Peer) {
+			names = append(names, rule.Peer)
 		}
 	}
 	return names
 }
 
-// resolveForPeers returns what each name resolves to in a private message with each peer. A
-// name ROOM/MEMBER that no peer has resolves to its room, whose next roster can list the member.
+// resolveForPeers returns what each name resolves to in a private message with each peer.
 func (n *Node) resolveForPeers(tx *store.Tx, names, peers []string) ([][]string, error) {
 	resolved := make([][]string, len(names))
 	for i, name := range names {
 		for _, peer := range peers {
-			id, err := n.names(tx, feature.Message{Peer: peer})(name)
-			if room, _, isMember := strings.Cut(name, "/"); err == nil && id == "" && isMember {
-				var exists bool
-				if exists, err = tx.IsRoomName(room); exists {
-					id = room
-				}
-			}
+			id, err := n.resolveForPeer(tx, name, peer)
 			if err != nil {
 				return nil, err
 			}
@@ -112,4 +126,28 @@ func (n *Node) resolveForPeers(tx *store.Tx, names, peers []string) ([][]string,
 		}
 	}
 	return resolved, nil
+}
+
+// resolveForPeer returns what a name resolves to in a private message with a peer, or "". A name
+// ROOM/MEMBER that no peer has resolves to its room, whose next roster can list the member.
+func (n *Node) resolveForPeer(tx *store.Tx, name, peer string) (string, error) {
+	resolve := n.names(tx, feature.Message{Peer: peer})
+	id, err := resolve(name)
+	if err != nil {
+		return "", err
+	}
+
+	room, _, namesMember := strings.Cut(name, "/")
+	if id != "" || !namesMember {
+		return id, nil
+	}
+
+	roomExists, err := tx.IsRoomName(room)
+	if err != nil {
+		return "", err
+	}
+	if !roomExists {
+		return "", nil
+	}
+	return room, nil
 }

@@ -23,16 +23,26 @@ func (n *Node) names(tx *store.Tx, m feature.Message) policy.Names {
 			}
 			return tx.HandlePin(address.Home, address.Name)
 		}
-		if peer, err := tx.PeerKnownAs(name); err != nil || peer != "" {
-			return peer, err
-		}
-		switch known, covers, err := n.features.Covers(tx, name, m); {
-		case err != nil || !known:
+
+		peer, err := tx.PeerKnownAs(name)
+		if err != nil {
 			return "", err
-		case covers:
-			return m.Peer, nil
 		}
-		return otherPeer, nil
+		if peer != "" {
+			return peer, nil
+		}
+
+		isGroup, coversMessage, err := n.features.Covers(tx, name, m)
+		switch {
+		case err != nil:
+			return "", err
+		case !isGroup:
+			return "", nil
+		case coversMessage:
+			return m.Peer, nil
+		default:
+			return otherPeer, nil
+		}
 	}
 }
 
@@ -44,12 +54,16 @@ func subjectOf(e store.OutboxEntry) feature.Message {
 // count adds a message that is about to leave to the budget, or ends a reply chain if the
 // owner has written or approved it.
 func (n *Node) count(tx *store.Tx, m feature.Message, automatic bool, now int64) error {
-	switch account, counted, err := n.features.Account(tx, m); {
-	case err != nil || automatic && counted:
+	account, alreadyCounted, err := n.features.Account(tx, m)
+	if err != nil {
 		return err
-	case automatic:
-		return tx.AddAutomatic(account, now)
-	default:
+	}
+
+	if !automatic {
 		return tx.EndReplyChain(account)
 	}
+	if alreadyCounted {
+		return nil
+	}
+	return tx.AddAutomatic(account, now)
 }

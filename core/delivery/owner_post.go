@@ -18,19 +18,25 @@ type verdict struct {
 	err   error
 }
 
-// groupCopies gives the first copy of each post in b the list of its other copies.
+// groupCopies gives the first copy of each post in b the list of its copies, one per recipient.
 func (b enqueueBatch) groupCopies() {
-	type post struct{ messageType, threadID string }
-	first := map[post]*enqueuing{}
+	type postKey struct{ messageType, threadID string }
+	firstCopies := map[postKey]*enqueuing{}
+
 	for _, q := range b {
 		if _, isCopy := threadid.ParsePost(q.ThreadID); !isCopy {
 			continue
 		}
-		switch lead := first[post{q.Type, q.ThreadID}]; {
-		case lead == nil:
-			first[post{q.Type, q.ThreadID}], q.copies = q, enqueueBatch{q}
-		case !slices.ContainsFunc(lead.copies, func(c *enqueuing) bool { return c.To == q.To }):
-			lead.copies = append(lead.copies, q)
+
+		key := postKey{q.Type, q.ThreadID}
+		if firstCopies[key] == nil {
+			firstCopies[key] = q
+		}
+
+		first := firstCopies[key]
+		hasRecipient := slices.ContainsFunc(first.copies, func(c *enqueuing) bool { return c.To == q.To })
+		if !hasRecipient {
+			first.copies = append(first.copies, q)
 		}
 	}
 }
@@ -39,21 +45,39 @@ func (b enqueueBatch) groupCopies() {
 // are held. It sets no verdicts if no feature counts the messages as one post.
 func (n *Node) judgePost(tx *store.Tx, copies enqueueBatch, now int64) error {
 	account, _, err := n.features.Account(tx, subjectOf(copies[0].Entry))
-	if err != nil || account == copies[0].To {
+	if err != nil {
 		return err
 	}
-	var held *store.OutboxEntry
+	countsPerRecipient := account == copies[0].To
+	if countsPerRecipient {
+		return nil
+	}
+
+	var firstHeld *store.OutboxEntry
 	for _, c := range copies {
-		v := new(verdict)
-		v.entry, v.isNew, v.err = n.judgeEntry(tx, c.Entry, c.search, now)
-		if c.verdict = v; held == nil && v.isNew && v.entry.State == store.PendingApproval {
-			held = &v.entry
+		entry, isNew, err := n.judgeEntry(tx, c.Entry, c.search, now)
+		c.verdict = &verdict{entry: entry, isNew: isNew, err: err}
+
+		needsApproval := isNew && entry.State == store.PendingApproval
+		if needsApproval && firstHeld == nil {
+			firstHeld = &c.verdict.entry
 		}
 	}
+	if firstHeld == nil {
+		return nil
+	}
+
 	for _, c := range copies {
-		if e := &c.verdict.entry; held != nil && c.verdict.isNew {
-			e.State, e.HeldAt, e.HeldUntil, e.Reason, e.Secret = held.State, held.HeldAt, held.HeldUntil, held.Reason, held.Secret
+		if !c.verdict.isNew {
+			continue
 		}
+
+		entry := &c.verdict.entry
+		entry.State = firstHeld.State
+		entry.HeldAt = firstHeld.HeldAt
+		entry.HeldUntil = firstHeld.HeldUntil
+		entry.Reason = firstHeld.Reason
+		entry.Secret = firstHeld.Secret
 	}
 	return nil
 }
@@ -63,24 +87,29 @@ func awaitsOwner(e store.OutboxEntry) bool {
 	return e.State == store.PendingApproval || e.Reason == ReasonApprovalExpired
 }
 
-// decidedTogether returns the entries to which a decision about e applies. That is e, followed by
-// the other held copies of its post if e is held.
-func decidedTogether(tx *store.Tx, e store.OutboxEntry) (entries []store.OutboxEntry, err error) {
-	var copies []store.OutboxEntry
-	if awaitsOwner(e) {
-		if copies, err = copiesOfPost(tx, e); err != nil {
-			return nil, err
-		}
+// decidedTogether returns the entries to which a decision about entry applies. That is entry,
+// followed by the other held copies of its post if entry is held.
+func decidedTogether(tx *store.Tx, entry store.OutboxEntry) ([]store.OutboxEntry, error) {
+	entries := []store.OutboxEntry{entry}
+	if !awaitsOwner(entry) {
+		return entries, nil
 	}
-	entries = append(entries, e)
-	for _, c := range copies {
-		if !awaitsOwner(c) || c.MessageID == e.MessageID {
+
+	copies, err := copiesOfPost(tx, entry)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, other := range copies {
+		if !awaitsOwner(other) || other.MessageID == entry.MessageID {
 			continue
 		}
-		if c, err = findEntry(tx, c.MessageID); err != nil {
+
+		withContent, err := findEntry(tx, other.MessageID)
+		if err != nil {
 			return nil, err
 		}
-		entries = append(entries, c)
+		entries = append(entries, withContent)
 	}
 	return entries, nil
 }
@@ -88,39 +117,53 @@ func decidedTogether(tx *store.Tx, e store.OutboxEntry) (entries []store.OutboxE
 // copiesOfPost returns the copies of the post that e delivers, without their content.
 func copiesOfPost(tx *store.Tx, e store.OutboxEntry) ([]store.OutboxEntry, error) {
 	post, isCopy, err := tx.PostOfCopy(e.MessageID)
-	if err != nil || !isCopy {
+	if err != nil {
 		return nil, err
+	}
+	if !isCopy {
+		return nil, nil
 	}
 	return tx.PostDeliveries(post)
 }
 
-// decideAll applies a decision to entries and saves them. It fails if the first is refused. Another
-// recipient who is refused does not block the rest, and its copy stays held.
-func decideAll(tx *store.Tx, entries []store.OutboxEntry, decide func(*store.Tx, *store.OutboxEntry) error, now int64) error {
-	for i, e := range entries {
+// decideAll applies a decision to entries, in place, and saves them. It fails if the first is
+// refused. Another recipient who is refused does not block the rest, and its copy stays held.
+func decideAll(tx *store.Tx, entries []store.OutboxEntry, apply func(*store.Tx, *store.OutboxEntry) error) error {
+	for i, entry := range entries {
 		err := tx.ForFeature().Try(func() error {
-			if err := decide(tx, &e); err != nil {
+			if err := apply(tx, &entry); err != nil {
 				return err
 			}
-			return tx.SaveOutbox(e)
+			return tx.SaveOutbox(entry)
 		})
-		if err == nil {
-			entries[i] = e
-		} else if i == 0 || !errors.Is(err, fault.NotPermitted) {
+
+		staysHeld := i > 0 && errors.Is(err, fault.NotPermitted)
+		if staysHeld {
+			continue
+		}
+		if err != nil {
 			return err
 		}
+		entries[i] = entry
 	}
 	return nil
 }
 
 // checkNotSent refuses an edit of a post that some members may have. A post is held for only some
 // members if they joined later, or if an earlier release held it.
-func checkNotSent(tx *store.Tx, e store.OutboxEntry) error {
-	copies, err := copiesOfPost(tx, e)
-	if err == nil && slices.ContainsFunc(copies, func(c store.OutboxEntry) bool { return c.State == store.Pending || c.Attempts > 0 }) {
-		err = fault.Wrapf(fault.InvalidArgument, ErrPostSent, "message %s", e.MessageID)
+func checkNotSent(tx *store.Tx, entry store.OutboxEntry) error {
+	copies, err := copiesOfPost(tx, entry)
+	if err != nil {
+		return err
 	}
-	return err
+
+	for _, c := range copies {
+		mayHaveLeft := c.State == store.Pending || c.Attempts > 0
+		if mayHaveLeft {
+			return fault.Wrapf(fault.InvalidArgument, ErrPostSent, "message %s", entry.MessageID)
+		}
+	}
+	return nil
 }
 
 // ErrPostSent is the cause if a post cannot be edited, because it is held for only some members.
@@ -130,16 +173,30 @@ var ErrPostSent = errors.New("other members may already have the post, so its te
 // of those that have come least far, so a post is delivered only when all copies are. copies must
 // not be empty.
 func PostProgress(copies []store.OutboxEntry) (index int) {
-	rank := func(e store.OutboxEntry) int {
-		return slices.Index([]bool{
-			e.State == store.PendingApproval, e.State == store.Pending && e.Relay == "", e.State == store.Pending,
-			e.State == store.Expired && !e.Abandoned, e.State == store.Rejected, e.State == store.Expired, true,
-		}, true)
-	}
-	for i, e := range copies {
-		if rank(e) < rank(copies[index]) {
+	for i, entry := range copies {
+		if progressRank(entry) < progressRank(copies[index]) {
 			index = i
 		}
 	}
 	return index
+}
+
+// progressRank orders the copies of a post, from held to delivered.
+func progressRank(entry store.OutboxEntry) int {
+	switch {
+	case entry.State == store.PendingApproval:
+		return 0
+	case entry.State == store.Pending && entry.Relay == "": // queued
+		return 1
+	case entry.State == store.Pending: // relayed
+		return 2
+	case entry.State == store.Expired && !entry.Abandoned:
+		return 3
+	case entry.State == store.Rejected:
+		return 4
+	case entry.State == store.Expired: // abandoned
+		return 5
+	default: // delivered
+		return 6
+	}
 }

@@ -23,10 +23,13 @@ const minRetention = wire.OfflineWindowSeconds
 // Code: invalid_argument for an age below OFFLINE_WINDOW_SECONDS.
 func (n *Node) PruneSettled(ctx context.Context, age, now int64) (removed int64, err error) {
 	if age < minRetention {
-		return 0, fault.New(fault.InvalidArgument, "messages must be kept for %d days after their outcome", minRetention/86400)
+		return 0, fault.New(fault.InvalidArgument,
+			"messages must be kept for %d days after their outcome", minRetention/86400)
 	}
+
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if removed, err = tx.DeleteSettled(now - age); err != nil {
+		removed, err = tx.DeleteSettled(now - age)
+		if err != nil {
 			return err
 		}
 		return notePruned(tx, removed, now)
@@ -49,20 +52,27 @@ func (n *Node) PruneHandled(ctx context.Context, age, now int64) (removed int64,
 	if err := checkInboxAge(age); err != nil {
 		return 0, err
 	}
-	var at store.HandledPlace
-	for more := true; more && err == nil; {
-		var portion int64
-		err = n.store.Update(ctx, func(tx *store.Tx) error {
-			if portion, more, err = tx.DeleteHandled(now-age, &at); err != nil {
+
+	var cursor store.HandledPlace
+	for {
+		var count int64
+		var more bool
+		err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
+			count, more, err = tx.DeleteHandled(now-age, &cursor)
+			if err != nil {
 				return err
 			}
-			return notePruned(tx, portion, now)
+			return notePruned(tx, count, now)
 		})
-		if err == nil {
-			removed += portion
+		if err != nil {
+			return removed, err
+		}
+
+		removed += count
+		if !more {
+			return removed, nil
 		}
 	}
-	return removed, err
 }
 
 // CountPrunable returns how many messages PruneHandled would remove. Code:
@@ -98,40 +108,55 @@ func (n *Node) Prune(ctx context.Context, now int64) (removed int64, err error) 
 		if err != nil {
 			return err
 		}
-		if err := tx.ReleaseRequestIDs(now - requestIDRetention); err != nil {
+
+		if err := pruneDeliveryState(tx, now); err != nil {
 			return err
 		}
-		if err := tx.PruneDeleted(now - deletedRetention); err != nil {
-			return err
-		}
-		if err := tx.PruneAbsentPeers(now - freshSeconds); err != nil {
-			return err
-		}
-		if err := prunePairings(tx, now); err != nil {
-			return err
-		}
-		if err := pruneFiles(tx, now); err != nil {
-			return err
-		}
-		if err := tx.PruneExpiredFiles(expiredFileRetention, now); err != nil {
-			return err
-		}
+
 		removed = contacts + requests
 		if err := notePruned(tx, removed, now); err != nil {
 			return err
 		}
-		if err := tx.PruneAudit(now); err != nil {
-			return err
-		}
-		if err := tx.PruneNews(now); err != nil {
-			return err
-		}
-		if err := tx.PruneAutomatic(now); err != nil {
+
+		if err := pruneLogs(tx, now); err != nil {
 			return err
 		}
 		return peers.DeleteExpiredSeeds(tx, now)
 	})
 	return removed, err
+}
+
+// pruneDeliveryState deletes what finished messages, pairings and files have left behind.
+func pruneDeliveryState(tx *store.Tx, now int64) error {
+	if err := tx.ReleaseRequestIDs(now - requestIDRetention); err != nil {
+		return err
+	}
+	if err := tx.PruneDeleted(now - deletedRetention); err != nil {
+		return err
+	}
+	if err := tx.PruneAbsentPeers(now - freshSeconds); err != nil {
+		return err
+	}
+
+	if err := prunePairings(tx, now); err != nil {
+		return err
+	}
+
+	if err := pruneFiles(tx, now); err != nil {
+		return err
+	}
+	return tx.PruneExpiredFiles(expiredFileRetention, now)
+}
+
+// pruneLogs deletes the old rows of the audit log, the news and the budget.
+func pruneLogs(tx *store.Tx, now int64) error {
+	if err := tx.PruneAudit(now); err != nil {
+		return err
+	}
+	if err := tx.PruneNews(now); err != nil {
+		return err
+	}
+	return tx.PruneAutomatic(now)
 }
 
 // DeleteEndedSeeds deletes the expired prekey seeds. Call it when Prune cannot run,
@@ -162,9 +187,14 @@ func (n *Node) PruneMailbox(ctx context.Context, keep, now int64) (int64, error)
 	trashed, err := n.deleteInBatches(ctx, now, func(tx *store.Tx) (int64, error) {
 		return tx.PurgeTrash(now-trashRetention, now-MinInboxAge)
 	})
-	if err != nil || keep == 0 {
+	if err != nil {
 		return trashed, err
 	}
+	if keep == 0 {
+		return trashed, nil
+	}
+
+	// The batches before an error stay deleted, so they count too.
 	handled, err := n.PruneHandled(ctx, keep, now)
 	return trashed + handled, err
 }
@@ -173,23 +203,31 @@ func (n *Node) PruneMailbox(ctx context.Context, keep, now int64) (int64, error)
 // their number. A message in a thread's history stays as long as the thread. keep is
 // raised to the minimum of 06#outbox-sender.
 func (n *Node) PruneSent(ctx context.Context, keep, now int64) (int64, error) {
-	return n.deleteInBatches(ctx, now, func(tx *store.Tx) (int64, error) { return tx.DeleteSent(now - max(keep, minRetention)) })
+	settledBy := now - max(keep, minRetention)
+	return n.deleteInBatches(ctx, now, func(tx *store.Tx) (int64, error) { return tx.DeleteSent(settledBy) })
 }
 
 // deleteInBatches calls remove until it deletes nothing. Each call has its own commit,
 // so that other writers do not wait long.
-func (n *Node) deleteInBatches(ctx context.Context, now int64, remove func(*store.Tx) (int64, error)) (removed int64, err error) {
+func (n *Node) deleteInBatches(
+	ctx context.Context, now int64, remove func(*store.Tx) (int64, error),
+) (removed int64, err error) {
 	for {
-		var batch int64
+		var count int64
 		err := n.store.Update(ctx, func(tx *store.Tx) (err error) {
-			if batch, err = remove(tx); err != nil {
+			count, err = remove(tx)
+			if err != nil {
 				return err
 			}
-			return notePruned(tx, batch, now)
+			return notePruned(tx, count, now)
 		})
-		if err != nil || batch == 0 {
+		if err != nil {
 			return removed, err
 		}
-		removed += batch
+
+		if count == 0 {
+			return removed, nil
+		}
+		removed += count
 	}
 }

@@ -18,80 +18,94 @@ type secretSearch func() (string, error)
 
 func noSecret() (string, error) { return "", nil }
 
-// searchMessage searches what the sender of a message wrote, and then its file. It does
-// so at most once.
-func searchMessage(threadID string, body wire.Value, file secretSearch) secretSearch {
+// searchMessage returns a search of a message's body, its thread ID and then its file. The search
+// runs at most once.
+func searchMessage(threadID string, body wire.Value, inFile secretSearch) secretSearch {
 	return sync.OnceValues(func() (string, error) {
 		if found := secretIn(body, "the body"); found != "" {
 			return found, nil
 		}
-		// A format may span a member's name and its value.
+
+		// The pattern of a secret may span a member's name and its value.
 		if found := secretscan.First(body.Canonical()); found.Kind != "" {
 			return found.Kind + " in the body", nil
 		}
+
 		if found := secretscan.First([]byte(threadID)); found.Kind != "" {
 			return found.Kind + " in the thread ID", nil
 		}
-		return file()
+		return inFile()
 	})
 }
 
-// secretIn searches the strings of a value. The result quotes no name of a member, because
-// the sender chooses those too.
-func secretIn(v wire.Value, place string) string {
-	if text, ok := v.AsString(); ok {
+// secretIn describes the first secret in the strings of a value, or returns "". place is what the
+// description calls the value. It never quotes a member's name, which could itself be a secret.
+func secretIn(value wire.Value, place string) string {
+	if text, ok := value.AsString(); ok {
 		return describeSecret(secretscan.First([]byte(text)), place)
 	}
-	for _, m := range v.Members() {
-		place := "a string in the body"
-		switch m.Key {
+
+	const unnamedPlace = "a string in the body"
+	for _, member := range value.Members() {
+		memberPlace := unnamedPlace
+		switch member.Key {
 		case "message":
-			place = "the text"
+			memberPlace = "the text"
 		case "caption":
-			place = "the caption"
+			memberPlace = "the caption"
 		}
-		if found := secretIn(m.Value, place); found != "" {
+
+		if found := secretIn(member.Value, memberPlace); found != "" {
 			return found
 		}
 	}
-	for _, item := range v.Items() {
-		if found := secretIn(item, "a string in the body"); found != "" {
+
+	for _, item := range value.Items() {
+		if found := secretIn(item, unnamedPlace); found != "" {
 			return found
 		}
 	}
 	return ""
 }
 
-// searchFile searches the stored copy of an outgoing file, at most once.
+// searchFile returns a search of the stored copy of an outgoing file. The search runs at most once.
 func searchFile(ctx context.Context, s *store.Store, f store.File) secretSearch {
 	if f.Size == 0 {
 		return noSecret
 	}
+
 	return sync.OnceValues(func() (string, error) {
 		blob, err := s.OpenBlob(f)
 		if err != nil {
 			return "", err
 		}
 		defer blob.Close()
+
 		content := &blobReader{ctx: ctx, blob: blob, parts: filepart.Count(f.Size)}
 		found, member, err := secretscan.FirstInFile(content, f.Size)
-		if member != "" {
-			return describeSecret(found, fmt.Sprintf("%.200q in the archive", member)), err
+		if err != nil {
+			return "", err
 		}
-		return describeSecret(found, "the file"), err
+
+		if member != "" {
+			return describeSecret(found, fmt.Sprintf("%.200q in the archive", member)), nil
+		}
+		return describeSecret(found, "the file"), nil
 	})
 }
 
 // blobReader reads the parts of a stored file in order.
 type blobReader struct {
-	ctx         context.Context
-	blob        *store.Blob
-	next, parts int64
-	unread      bytes.Buffer
+	ctx    context.Context
+	blob   *store.Blob
+	parts  int64        // the number of parts
+	next   int64        // the index of the next part to load
+	unread bytes.Buffer // the rest of the current part
 }
 
 func (r *blobReader) Read(p []byte) (int, error) {
-	if r.unread.Len() == 0 && r.next < r.parts {
+	needsNextPart := r.unread.Len() == 0 && r.next < r.parts
+	if needsNextPart {
 		if err := context.Cause(r.ctx); err != nil {
 			return 0, err
 		}
@@ -100,6 +114,7 @@ func (r *blobReader) Read(p []byte) (int, error) {
 		}
 		r.next++
 	}
+
 	return r.unread.Read(p)
 }
 
