@@ -19,41 +19,73 @@ import (
 // Access is for ace's own front ends. It returns the decision for a text to or from a peer.
 // Code: storage_failed.
 func (n *Node) Access(tx *store.Tx, id string, stage access.Stage, now int64) (access.Decision, error) {
-	p, err := n.peers.Load(tx, id, now)
+	peer, err := n.peers.Load(tx, id, now)
 	if err != nil {
 		return access.Decision{}, err
 	}
-	f, _, err := n.accessFacts(tx, p, stage, feature.Message{Peer: id, Type: profile.TextType}, now)
-	if err == nil && stage == access.Queue { // only advice depends on it, so sending does not read it
-		f.Rejected, err = tx.LastRejectedWith(id, string(fault.NotPermitted))
-	}
-	return access.Decide(f), err
-}
 
-// accessFacts also returns the peer's permit, if that is valid. Every message passes through
-// here, so it reads the details of a contact only if the contact is incomplete.
-func (n *Node) accessFacts(tx *store.Tx, p peers.Peer, stage access.Stage, m feature.Message, now int64) (f access.Facts, permit *admission.Permit, err error) {
-	f = access.Facts{Stage: stage, Peer: p.ID, State: p.State(), KeyEnded: !n.id.State().Usable(now), Held: access.PermitValid, Described: p.Agent != nil}
-	if permit, err = n.peers.HeldPermit(tx, p, now); err != nil {
-		return f, nil, err
+	text := feature.Message{Peer: id, Type: profile.TextType}
+	facts, _, err := n.accessFacts(tx, peer, stage, text, now)
+	if err != nil {
+		return access.Decision{}, err
 	}
-	complete := permit != nil && p.Agent != nil && f.State == admission.Admitted
-	if !complete || stage == access.Expect {
-		if err := n.readContactFacts(tx, p, &f, now); err != nil {
-			return f, nil, err
+
+	// Only the advice depends on the last rejection, so accessFacts does not read it.
+	if stage == access.Queue {
+		facts.Rejected, err = tx.LastRejectedWith(id, string(fault.NotPermitted))
+		if err != nil {
+			return access.Decision{}, err
 		}
 	}
-	if stage == access.Attempt && permit != nil { // a feature refuses only new messages
-		return f, permit, nil
-	}
-	if stage == access.Expect {
-		complete = f.Issued == access.PermitValid && f.State == admission.Admitted
-	}
-	o, err := n.features.Obstacle(tx, feature.Passage{Message: m, Incoming: stage == access.Expect, Connected: complete}, now)
-	f.Feature = access.Obstacle(o)
-	return f, permit, err
+	return access.Decide(facts), nil
 }
 
+// accessFacts returns the facts for a decision about m, and the peer's permit if that is valid.
+// Every message passes through here, so it reads the details of a contact only if the contact
+// is incomplete or the message is an incoming one.
+func (n *Node) accessFacts(
+	tx *store.Tx, p peers.Peer, stage access.Stage, m feature.Message, now int64,
+) (access.Facts, *admission.Permit, error) {
+	facts := access.Facts{
+		Stage:     stage,
+		Peer:      p.ID,
+		State:     p.State(),
+		KeyEnded:  !n.id.State().Usable(now),
+		Held:      access.PermitValid,
+		Described: p.Agent != nil,
+	}
+	permit, err := n.peers.HeldPermit(tx, p, now)
+	if err != nil {
+		return facts, nil, err
+	}
+
+	incoming := stage == access.Expect
+	admitted := facts.State == admission.Admitted
+	connected := admitted && permit != nil && p.Agent != nil
+	if incoming || !connected {
+		if err := n.readContactFacts(tx, p, &facts, now); err != nil {
+			return facts, nil, err
+		}
+	}
+	if incoming {
+		connected = admitted && facts.Issued == access.PermitValid
+	}
+
+	// A feature refuses only new messages, not the attempt of a queued one.
+	if stage == access.Attempt && permit != nil {
+		return facts, permit, nil
+	}
+
+	passage := feature.Passage{Message: m, Incoming: incoming, Connected: connected}
+	obstacle, err := n.features.Obstacle(tx, passage, now)
+	if err != nil {
+		return facts, permit, err
+	}
+	facts.Feature = access.Obstacle(obstacle)
+	return facts, permit, nil
+}
+
+// readContactFacts adds to f the stored details that explain an incomplete contact.
 func (n *Node) readContactFacts(tx *store.Tx, p peers.Peer, f *access.Facts, now int64) error {
 	held, err := n.permitStanding(tx, p.ID, store.PermitHeld, now)
 	if err != nil {
@@ -63,21 +95,35 @@ func (n *Node) readContactFacts(tx *store.Tx, p peers.Peer, f *access.Facts, now
 	if err != nil {
 		return err
 	}
-	f.Held, f.Issued = held.condition(now), issued.condition(now)
+	f.Held = held.condition(now)
+	f.Issued = issued.condition(now)
+
 	// The permit in a request is recorded as issued only when a relay accepts it.
-	f.RequestUnsent = f.State == admission.Pending && issued.IssuedAt < p.Contact.ExpiresAt-wire.OfflineWindowSeconds
-	f.Reconnect, f.LogTooLong = n.reconnect, len(n.id.State().Events()) > wire.MaxStrangerKELEvents
-	if _, f.Revoked, err = tx.Revocation(p.ID); err != nil {
-		return err
-	}
-	if _, f.RequestWaiting, err = tx.Request(p.ID, now-wire.ContactRequestTTLSeconds); err != nil {
-		return err
-	}
-	until, err := tx.ReconnectUntil(p.ID)
+	requestedAt := p.Contact.ExpiresAt - wire.OfflineWindowSeconds
+	f.RequestUnsent = f.State == admission.Pending && issued.IssuedAt < requestedAt
+	f.LogTooLong = len(n.id.State().Events()) > wire.MaxStrangerKELEvents
+
+	_, f.Revoked, err = tx.Revocation(p.ID)
 	if err != nil {
 		return err
 	}
-	f.GivenUp = until != 0 && until <= now
+	_, f.RequestWaiting, err = tx.Request(p.ID, now-wire.ContactRequestTTLSeconds)
+	if err != nil {
+		return err
+	}
+
+	reconnectUntil, err := tx.ReconnectUntil(p.ID)
+	if err != nil {
+		return err
+	}
+	f.Reconnect = n.reconnect
+	f.GivenUp = reconnectUntil != 0 && reconnectUntil <= now
+
+	return n.readCardFacts(tx, p.ID, f)
+}
+
+// readCardFacts adds to f which of the two sides accepts contact requests from strangers.
+func (n *Node) readCardFacts(tx *store.Tx, peer string, f *access.Facts) error {
 	if f.Stage == access.Expect {
 		setting, err := n.settingForStrangers(tx)
 		if err != nil {
@@ -85,15 +131,21 @@ func (n *Node) readContactFacts(tx *store.Tx, p peers.Peer, f *access.Facts, now
 		}
 		f.Open = setting == admission.Open
 	}
-	stored, _, err := tx.Card(p.ID)
-	if err != nil || len(stored.Raw) == 0 {
+
+	stored, _, err := tx.Card(peer)
+	if err != nil {
 		return err
 	}
+	if len(stored.Raw) == 0 {
+		return nil
+	}
+
 	card, err := descriptor.DecodeStoredCard(stored.Raw)
 	if err != nil {
 		return err
 	}
-	f.PeerOpen, f.PeerClosed = card.Contact == admission.Open, card.Contact != admission.Open
+	f.PeerOpen = card.Contact == admission.Open
+	f.PeerClosed = !f.PeerOpen
 	return nil
 }
 
@@ -106,8 +158,11 @@ func (s PermitStanding) condition(now int64) access.Permit {
 
 // isAwaited reports whether a feature lets a message wait for the peer's permit.
 func (n *Node) isAwaited(ctx context.Context, m feature.Message, now int64) bool {
-	d, _, _, err := n.viewAccess(ctx, access.Queue, m, now)
-	return err == nil && d.Feature.Waits // the caller reports its own error
+	decision, _, _, err := n.viewAccess(ctx, access.Queue, m, now)
+	if err != nil {
+		return false // the caller reports its own error
+	}
+	return decision.Feature.Waits
 }
 
 // ErrClockBehind means that an operation failed because an object in the store or at a

@@ -17,12 +17,15 @@ import (
 // Code: invalid_argument.
 func (n *Node) Block(ctx context.Context, id string, now int64) (decision store.Block, err error) {
 	if err := n.checkOther(id); err != nil {
-		return decision, err
+		return store.Block{}, err
 	}
+
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if decision, err = n.decideBlock(tx, id, true, now); err != nil {
+		decision, err = n.decideBlock(tx, id, true, now)
+		if err != nil {
 			return err
 		}
+
 		if err := tx.DeleteRequest(id); err != nil {
 			return err
 		}
@@ -32,16 +35,21 @@ func (n *Node) Block(ctx context.Context, id string, now int64) (decision store.
 		if err := tx.DropHeldPrekey(id); err != nil {
 			return err
 		}
+
 		if err := tx.DropArrivingFiles(id); err != nil {
 			return err
 		}
 		if err := withdrawOffersTo(tx, id); err != nil {
 			return err
 		}
-		if err := tx.SetContact(store.Contact{Peer: id, State: string(admission.Blocked), Since: now}); err != nil {
+
+		row := store.Contact{Peer: id, State: string(admission.Blocked), Since: now}
+		if err := tx.SetContact(row); err != nil {
 			return err
 		}
-		return tx.DropExpiredFiles(id) // last, so that it leaves no upload
+
+		// Expired files are dropped last, so that no upload remains for the blocked peer.
+		return tx.DropExpiredFiles(id)
 	})
 	return decision, err
 }
@@ -53,15 +61,21 @@ func (n *Node) Block(ctx context.Context, id string, now int64) (decision store.
 // Code: invalid_argument.
 func (n *Node) Unblock(ctx context.Context, id string, now int64) (decision store.Block, err error) {
 	if err := n.checkOther(id); err != nil {
-		return decision, err
+		return store.Block{}, err
 	}
+
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		row, _, err := tx.Contact(id, now)
 		if err != nil {
 			return err
 		}
-		if decision, err = n.decideBlock(tx, id, false, now); err != nil || row.State != string(admission.Blocked) {
+		decision, err = n.decideBlock(tx, id, false, now)
+		if err != nil {
 			return err
+		}
+
+		if row.State != string(admission.Blocked) {
+			return nil
 		}
 		return tx.DeleteContact(id)
 	})
@@ -70,12 +84,13 @@ func (n *Node) Unblock(ctx context.Context, id string, now int64) (decision stor
 
 // decideBlock records a block decision, which no relay has seen yet.
 func (n *Node) decideBlock(tx *store.Tx, id string, blocked bool, now int64) (store.Block, error) {
-	earlier, ok, err := tx.Block(id)
+	earlier, found, err := tx.Block(id)
 	if err != nil {
 		return store.Block{}, err
 	}
+
 	previous := int64(admission.NoRevision)
-	if ok {
+	if found {
 		previous = earlier.Revision
 	}
 	revision, err := admission.NextRevision(previous, now)
@@ -83,12 +98,15 @@ func (n *Node) decideBlock(tx *store.Tx, id string, blocked bool, now int64) (st
 		return store.Block{}, err
 	}
 	decision := store.Block{Peer: id, Blocked: blocked, Revision: revision}
-	event := audit.ContactUnblocked
-	if blocked {
-		event = audit.ContactBlocked
-	} else if err := n.features.Changed(tx, id, feature.Unblocked, now); err != nil {
-		return decision, err
+
+	event := audit.ContactBlocked
+	if !blocked {
+		event = audit.ContactUnblocked
+		if err := n.features.Changed(tx, id, feature.Unblocked, now); err != nil {
+			return decision, err
+		}
 	}
+
 	if err := note(tx, event, id, now); err != nil {
 		return decision, err
 	}

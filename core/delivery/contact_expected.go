@@ -53,12 +53,18 @@ func (n *Node) Expected(tx *store.Tx, now int64) (map[string]int, error) {
 	return counts, nil
 }
 
+// shouldOpenCard reports whether a card that the owner has closed must be open for now,
+// because a request is expected.
 func (n *Node) shouldOpenCard(tx *store.Tx, setting string, now int64) (bool, error) {
 	if setting == admission.Open {
 		return false, nil
 	}
+
 	counts, err := n.Expected(tx, now)
-	return len(counts) > 0, err
+	if err != nil {
+		return false, err
+	}
+	return len(counts) > 0, nil
 }
 
 // CardContact returns the contact value for the card record that tx stores, given the
@@ -78,25 +84,38 @@ func (n *Node) CardContact(tx *store.Tx, setting string, now int64) (string, err
 // expected or no longer are, or because such a publication was interrupted.
 func (n *Node) CardIsStale(ctx context.Context, setting string, now int64) (stale bool, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		open, err := n.shouldOpenCard(tx, setting, now)
+		shouldOpen, err := n.shouldOpenCard(tx, setting, now)
 		if err != nil {
 			return err
 		}
-		opened, ever, err := tx.CardOpened()
-		if stale = open != opened; err != nil || stale || !ever {
+		isOpened, everOpened, err := tx.CardOpened()
+		if err != nil {
 			return err
 		}
-		own, _, err := tx.Own(store.OwnCard)
-		stale = own.Relay == ""
-		return err
+
+		stale = shouldOpen != isOpened
+		if stale || !everOpened {
+			return nil
+		}
+
+		card, _, err := tx.Own(store.OwnCard)
+		if err != nil {
+			return err
+		}
+		stale = card.Relay == "" // no relay has accepted the stored card
+		return nil
 	})
 	return stale, err
 }
 
 // settingForStrangers returns the contact setting for a stranger who has no link.
 func (n *Node) settingForStrangers(tx *store.Tx) (string, error) {
-	if opened, _, err := tx.CardOpened(); err != nil || opened {
+	openOnlyForExpected, _, err := tx.CardOpened()
+	if err != nil {
 		return admission.Closed, err
+	}
+	if openOnlyForExpected {
+		return admission.Closed, nil
 	}
 	return n.contactSetting(tx)
 }
@@ -107,35 +126,48 @@ func (n *Node) RepeatsDue(ctx context.Context, reason string, now int64) (due []
 	if !n.id.State().Usable(now) {
 		return nil, nil
 	}
+
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		due = nil
 		for _, e := range expectations {
 			if reason != "" && reason != e.reason {
 				continue
 			}
-			peers, err := e.asks(n, tx, now)
+
+			more, err := n.repeatsDueFor(tx, e, due, now)
 			if err != nil {
 				return err
 			}
-			var asked []string
-			for _, peer := range peers {
-				at, err := tx.RequestRepeated(peer)
-				if err != nil {
-					return err
-				}
-				if !isRecentRequest(at, now) && !slices.Contains(due, peer) {
-					asked = append(asked, peer)
-				}
-			}
-			if e.reason == ReasonReconnect { // somebody waits for a pairing
-				if asked, _, err = skipAway(tx, asked, now); err != nil {
-					return err
-				}
-			}
-			due = append(due, asked...)
+			due = append(due, more...)
 		}
 		return nil
 	})
+	return due, err
+}
+
+// repeatsDueFor returns the peers whose request is due for one reason, except those in listed.
+func (n *Node) repeatsDueFor(tx *store.Tx, e expectation, listed []string, now int64) ([]string, error) {
+	peers, err := e.asks(n, tx, now)
+	if err != nil {
+		return nil, err
+	}
+
+	var due []string
+	for _, peer := range peers {
+		repeatedAt, err := tx.RequestRepeated(peer)
+		if err != nil {
+			return nil, err
+		}
+		if !isRecentRequest(repeatedAt, now) && !slices.Contains(listed, peer) {
+			due = append(due, peer)
+		}
+	}
+
+	// Only reconnects skip the peers that were away. A person is waiting for the other requests.
+	if e.reason != ReasonReconnect {
+		return due, nil
+	}
+	due, _, err = skipAway(tx, due, now)
 	return due, err
 }
 

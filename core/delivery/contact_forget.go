@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/audit"
@@ -28,7 +29,9 @@ func (n *Node) Forget(ctx context.Context, id string, now int64) (abandoned int,
 		if err := n.CheckPetname(tx, id, ""); err != nil {
 			return err
 		}
-		if abandoned, err = abandonAll(tx, id, now); err != nil {
+
+		abandoned, err = abandonAll(tx, id, now)
+		if err != nil {
 			return err
 		}
 		if err := removeContact(tx, id); err != nil {
@@ -37,6 +40,7 @@ func (n *Node) Forget(ctx context.Context, id string, now int64) (abandoned int,
 		if err := n.features.Forget(tx, id, false, now); err != nil {
 			return err
 		}
+
 		return tx.AddAudit(store.Audit{At: now, Event: audit.ContactForgotten, Peer: id, Count: int64(abandoned)})
 	})
 	return abandoned, err
@@ -50,7 +54,15 @@ func removeContact(tx *store.Tx, id string) error {
 	if err := endPairings(tx, id); err != nil {
 		return err
 	}
-	for _, remove := range []func(string) error{tx.DeleteContact, tx.DropArrivingFiles, tx.DropExpiredFiles, tx.DeleteRequest, tx.DropHeldPrekey} {
+
+	removals := []func(peer string) error{
+		tx.DeleteContact,
+		tx.DropArrivingFiles,
+		tx.DropExpiredFiles,
+		tx.DeleteRequest,
+		tx.DropHeldPrekey,
+	}
+	for _, remove := range removals {
 		if err := remove(id); err != nil {
 			return err
 		}
@@ -61,63 +73,91 @@ func removeContact(tx *store.Tx, id string) error {
 // forgetPermits deletes the permit held from a peer. It keeps the issued permit, which
 // the peer still has, but clears its delegation so that a new contact gets a new one.
 func forgetPermits(tx *store.Tx, id string) error {
-	issued, ok, err := tx.Permit(id, store.PermitIssued)
+	issued, hasIssued, err := tx.Permit(id, store.PermitIssued)
 	if err != nil {
 		return err
 	}
-	if err := tx.DeletePermits(id); err != nil || !ok {
+	if err := tx.DeletePermits(id); err != nil {
 		return err
 	}
+	if !hasIssued {
+		return nil
+	}
+
 	issued.Delegation = ""
 	return tx.SetPermit(id, store.PermitIssued, issued)
 }
 
+// checkForget fails if a peer is blocked, or if the store has nothing about it to forget.
 func checkForget(tx *store.Tx, id string, now int64) error {
-	row, listed, err := tx.Contact(id, now)
+	row, hasRow, err := tx.Contact(id, now)
 	if err != nil {
 		return err
 	}
 	if row.State == string(admission.Blocked) {
 		return fault.New(fault.NotPermitted, "%s is blocked", id)
 	}
-	_, asked, err := tx.Request(id, 0)
+
+	_, hasRequest, err := tx.Request(id, 0)
 	if err != nil {
 		return err
 	}
-	_, held, err := tx.Permit(id, store.PermitHeld)
-	if err != nil || listed || asked || held {
+	_, hasPermit, err := tx.Permit(id, store.PermitHeld)
+	if err != nil {
 		return err
 	}
-	name, err := tx.Petname(id)
-	if err == nil && name == "" {
-		err = fault.New(fault.InvalidArgument, "there is no contact with %s", id)
+	if hasRow || hasRequest || hasPermit {
+		return nil
 	}
-	return err
+
+	name, err := tx.Petname(id)
+	if err != nil {
+		return err
+	}
+	if name == "" {
+		return fault.New(fault.InvalidArgument, "there is no contact with %s", id)
+	}
+	return nil
 }
 
+// abandonAll abandons the queued messages to a peer and denies those awaiting approval.
+// It returns their number, without control messages.
 func abandonAll(tx *store.Tx, id string, now int64) (abandoned int, err error) {
-	pending, err := tx.OutboxPending(math.MaxInt64)
+	entries, err := unsettledEntriesTo(tx, id)
 	if err != nil {
 		return 0, err
 	}
-	held, err := tx.OutboxHeld(math.MaxInt64)
-	if err != nil {
-		return 0, err
-	}
-	for _, e := range append(pending, held...) {
-		if e.Peer != id {
-			continue
-		}
-		denied, err := deny(tx, &e, now)
+
+	for _, entry := range entries {
+		stopped, err := deny(tx, &entry, now)
 		if err != nil {
 			return 0, err
 		}
-		if (denied || abandon(&e, now)) && !e.Control {
-			abandoned++
+		if !stopped {
+			stopped = abandon(&entry, now)
 		}
-		if err := tx.SaveOutbox(e); err != nil {
+		if err := tx.SaveOutbox(entry); err != nil {
 			return 0, err
+		}
+
+		if stopped && !entry.Control {
+			abandoned++
 		}
 	}
 	return abandoned, nil
+}
+
+// unsettledEntriesTo returns the messages to a peer that are stored as queued or as awaiting approval.
+func unsettledEntriesTo(tx *store.Tx, peer string) ([]store.OutboxEntry, error) {
+	pending, err := tx.OutboxPending(math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	held, err := tx.OutboxHeld(math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+
+	toOtherPeer := func(e store.OutboxEntry) bool { return e.Peer != peer }
+	return slices.DeleteFunc(append(pending, held...), toOtherPeer), nil
 }

@@ -6,19 +6,27 @@ import (
 	"github.com/ace-toolkit/ace/internal/feature"
 )
 
-// choose tells the features that the owner has made a peer a contact of their own. An agent
-// does that for the owner, unless a rule applies to the peer through a group, because the
-// contact would outlast that rule. Its request then only renews the permits. A mutual choice is
-// refused with [ErrChangesPolicy], because the peer would rely on it.
+// choose reports to the features that the owner wants a peer as a contact, even without a shared
+// room. mutual is true for an invitation or an acceptance, on which the peer will rely.
+//
+// An agent may choose for the owner, unless a policy rule covers the peer through a room, because
+// the contact would outlast that rule. In that case a request only renews the permits, and a
+// mutual choice fails with [ErrChangesPolicy].
 func (n *Node) choose(tx *store.Tx, peer string, mutual bool, now int64) error {
 	for _, name := range n.guardedNames() {
-		_, covers, err := n.features.Covers(tx, name, feature.Message{Peer: peer})
-		if err == nil && covers && mutual {
-			err = fault.Wrapf(fault.NotPermitted, ErrChangesPolicy, "this contact would outlast the policy's rule for %.80q", name)
-		}
-		if err != nil || covers {
+		_, covered, err := n.features.Covers(tx, name, feature.Message{Peer: peer})
+		if err != nil {
 			return err
 		}
+		if !covered {
+			continue
+		}
+
+		if mutual {
+			return fault.Wrapf(fault.NotPermitted, ErrChangesPolicy,
+				"this contact would outlast the policy's rule for %.80q", name)
+		}
+		return nil
 	}
 	return n.features.Changed(tx, peer, feature.Chosen, now)
 }
@@ -36,15 +44,24 @@ func (n *Node) choosePaired(tx *store.Tx, p Pairing, now int64) error {
 // request, the acceptance completes them instead. An answering link counts, because the owner
 // accepts again after a failed reply.
 func (n *Node) chooseRequester(tx *store.Tx, peer string, now int64) error {
-	list, err := decodePairings(tx.PairingsWith(peer))
-	byLink := false
-	for _, p := range list {
-		if err == nil && (p.State == PairingConfirming || p.State == PairingAnswering) {
-			byLink, err = true, n.choosePaired(tx, p, now)
-		}
-	}
-	if err != nil || byLink {
+	pairings, err := decodePairings(tx.PairingsWith(peer))
+	if err != nil {
 		return err
+	}
+
+	usedLink := false
+	for _, p := range pairings {
+		if p.State != PairingConfirming && p.State != PairingAnswering {
+			continue
+		}
+		if err := n.choosePaired(tx, p, now); err != nil {
+			return err
+		}
+		usedLink = true
+	}
+
+	if usedLink {
+		return nil
 	}
 	return n.choose(tx, peer, true, now)
 }

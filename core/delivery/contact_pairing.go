@@ -75,8 +75,8 @@ type PairingTerms struct {
 	ForRoom bool `json:"for_room,omitempty"`
 	// Room is the ID of a link's room. For a join, it is the name that the room is to get.
 	Room       string `json:"room,omitempty"`
-	Places     int    `json:"places,omitempty"`      // of a room's link that are unused
-	Link       string `json:"link,omitempty"`        // the ID of the link whose place this is
+	Places     int    `json:"places,omitempty"`      // the remaining uses of a room's link
+	Link       string `json:"link,omitempty"`        // the ID of the room's link that this peer has used
 	WasContact bool   `json:"was_contact,omitempty"` // the peer came for a room, and was already admitted
 	// GuardedNames is set if an agent has asked to join a room. It has the names in that agent's
 	// policy rules. The room gets its name later, perhaps in the owner's own process, and that
@@ -91,11 +91,14 @@ func (p Pairing) Unfinished() bool {
 
 // asOf returns the pairing with its state at now.
 func (p Pairing) asOf(now int64) Pairing {
-	switch {
-	case !p.Unfinished() || now < p.ExpiresAt:
-	case p.State == PairingAnswering: // permit refreshes go on answering
+	if !p.Unfinished() || now < p.ExpiresAt {
+		return p
+	}
+
+	if p.State == PairingAnswering {
+		// The holder is admitted, and the next permit refresh serves as the reply.
 		p.State = PairingPaired
-	default:
+	} else {
 		p.State = PairingExpired
 	}
 	return p
@@ -107,49 +110,100 @@ func (p Pairing) save(tx *store.Tx) error {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
 	defer clear(body)
-	return tx.SetPairing(store.Pairing{ID: p.ID, Joining: p.Joining, State: p.State, Peer: p.Peer, CreatedAt: p.CreatedAt, ExpiresAt: p.ExpiresAt, Body: body})
+
+	return tx.SetPairing(store.Pairing{
+		ID:        p.ID,
+		Joining:   p.Joining,
+		State:     p.State,
+		Peer:      p.Peer,
+		CreatedAt: p.CreatedAt,
+		ExpiresAt: p.ExpiresAt,
+		Body:      body,
+	})
 }
 
-// decodePairings skips damaged rows, whose links then admit nobody.
+// decodePairings decodes the result of a query. It skips damaged rows, whose links then admit nobody.
 func decodePairings(rows []store.Pairing, err error) ([]Pairing, error) {
-	var list []Pairing
-	for _, r := range rows {
-		p := Pairing{ID: r.ID, Joining: r.Joining, State: r.State, Peer: r.Peer, CreatedAt: r.CreatedAt, ExpiresAt: r.ExpiresAt}
-		if r.Damaged == nil && json.Unmarshal(r.Body, &p.PairingTerms) == nil {
-			list = append(list, p)
+	if err != nil {
+		return nil, err
+	}
+
+	var pairings []Pairing
+	for _, row := range rows {
+		if row.Damaged != nil {
+			continue
+		}
+		var terms PairingTerms
+		if err := json.Unmarshal(row.Body, &terms); err != nil {
+			continue
+		}
+
+		pairings = append(pairings, Pairing{
+			ID:           row.ID,
+			Joining:      row.Joining,
+			State:        row.State,
+			Peer:         row.Peer,
+			CreatedAt:    row.CreatedAt,
+			ExpiresAt:    row.ExpiresAt,
+			PairingTerms: terms,
+		})
+	}
+	return pairings, nil
+}
+
+// allPairings returns every pairing with its state at now.
+func allPairings(tx *store.Tx, now int64) ([]Pairing, error) {
+	pairings, err := decodePairings(tx.Pairings())
+	if err != nil {
+		return nil, err
+	}
+
+	for i, p := range pairings {
+		pairings[i] = p.asOf(now)
+	}
+	return pairings, nil
+}
+
+// findPairing returns the pairing with an ID, with its state at now.
+func findPairing(tx *store.Tx, id string, now int64) (p Pairing, found bool, err error) {
+	pairings, err := allPairings(tx, now)
+	if err != nil {
+		return Pairing{}, false, err
+	}
+
+	for _, p := range pairings {
+		if p.ID == id {
+			return p, true, nil
 		}
 	}
-	return list, err
+	return Pairing{}, false, nil
 }
 
-func allPairings(tx *store.Tx, now int64) ([]Pairing, error) {
-	list, err := decodePairings(tx.Pairings())
-	for i, p := range list {
-		list[i] = p.asOf(now)
-	}
-	return list, err
-}
-
-// prunePairings keeps the join of a room until the user has learnt its outcome, which may
-// be after a long absence.
+// prunePairings deletes the pairings that are past pairingRetention. It keeps the join of a room
+// until the user has learnt its outcome, which may be after a long absence.
 func prunePairings(tx *store.Tx, now int64) error {
-	list, err := decodePairings(tx.Pairings())
+	pairings, err := decodePairings(tx.Pairings())
 	if err != nil {
 		return err
 	}
-	var joins []string
-	for _, p := range list {
+
+	var roomJoins []string
+	for _, p := range pairings {
 		if p.Joining && p.ForRoom && p.State != PairingCancelled {
-			joins = append(joins, p.ID)
+			roomJoins = append(roomJoins, p.ID)
 		}
 	}
-	return tx.PrunePairingsExcept(now-pairingRetention, joins)
+	return tx.PrunePairingsExcept(now-pairingRetention, roomJoins)
 }
 
-// changePairings saves each pairing with a peer whose state change has changed.
+// changePairings calls change for each pairing with a peer, and saves those that get a new state.
 func changePairings(tx *store.Tx, peer string, change func(*Pairing) error) error {
-	list, err := decodePairings(tx.PairingsWith(peer))
-	for _, p := range list {
+	pairings, err := decodePairings(tx.PairingsWith(peer))
+	if err != nil {
+		return err
+	}
+
+	for _, p := range pairings {
 		before := p.State
 		if err := change(&p); err != nil {
 			return err
@@ -157,11 +211,12 @@ func changePairings(tx *store.Tx, peer string, change func(*Pairing) error) erro
 		if p.State == before {
 			continue
 		}
+
 		if err := p.save(tx); err != nil {
 			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // pairingMAC returns 128 bits of HMAC-SHA-256 in hex.
@@ -182,42 +237,47 @@ func (n *Node) Pairings(ctx context.Context, now int64) (list []Pairing, err err
 	return list, err
 }
 
-// AddLink stores a link with a new secret of the given size. If an unused link has the
-// same petname, or the same room and unused places, AddLink keeps that link's secret and reports this, so that a repeated
-// command does not leave a second link behind. If expiresAt is 0, that link also keeps its
-// expiry, and a new link lasts for [DefaultLinkLifetime].
+// AddLink stores a link with a new secret of the given size. If an unused link has the same
+// petname, or the same room and number of remaining uses, AddLink renews that link and keeps its
+// secret, so that a repeated command does not leave a second link behind. If expiresAt is 0, a
+// renewed link keeps its expiry, and a new link lasts for [DefaultLinkLifetime].
 //
 // Codes: invalid_argument if too many links are open, and those of [Node.CheckPetname].
-func (n *Node) AddLink(ctx context.Context, t PairingTerms, secretBytes int, expiresAt, now int64) (link Pairing, renewed bool, err error) {
+func (n *Node) AddLink(
+	ctx context.Context, t PairingTerms, secretBytes int, expiresAt, now int64,
+) (link Pairing, renewed bool, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		list, err := allPairings(tx, now)
+		pairings, err := allPairings(tx, now)
 		if err != nil {
 			return err
 		}
-		list = slices.DeleteFunc(list, func(p Pairing) bool { return p.Joining || !p.Unfinished() || p.Link != "" })
-		link = Pairing{State: PairingWaiting, CreatedAt: now, ExpiresAt: cmp.Or(expiresAt, now+DefaultLinkLifetime), PairingTerms: t}
-		i := slices.IndexFunc(list, func(p Pairing) bool {
-			same := t.Petname != "" && p.Petname == t.Petname || t.ForRoom && p.Room == t.Room && p.Places == t.Places
-			return same && p.State == PairingWaiting
+		open := slices.DeleteFunc(pairings, func(p Pairing) bool {
+			isOwnLink := !p.Joining && p.Link == ""
+			return !isOwnLink || !p.Unfinished()
 		})
-		switch renewed = i >= 0; {
+
+		link = Pairing{
+			State:        PairingWaiting,
+			CreatedAt:    now,
+			ExpiresAt:    cmp.Or(expiresAt, now+DefaultLinkLifetime),
+			PairingTerms: t,
+		}
+		i := slices.IndexFunc(open, link.renews)
+		renewed = i >= 0
+		switch {
 		case renewed:
-			link.Secret, link.CreatedAt = list[i].Secret, list[i].CreatedAt
-			link.ExpiresAt = cmp.Or(expiresAt, list[i].ExpiresAt)
-			link.EarlierExpiry = min(list[i].ExpiresAt, cmp.Or(list[i].EarlierExpiry, list[i].ExpiresAt))
-			link.Confirm = t.Confirm || list[i].Confirm
-			link.Replaces = cmp.Or(t.Replaces, list[i].Replaces)
-			if link.Code == "" && link.Relay == list[i].Relay {
-				link.Code = list[i].Code
-			}
-		case len(list) >= maxOpenLinks:
-			return fault.New(fault.InvalidArgument, "%d links are unused; cancel some of them first", len(list))
+			link.inheritLink(open[i])
+			link.ExpiresAt = cmp.Or(expiresAt, open[i].ExpiresAt)
+		case len(open) >= maxOpenLinks:
+			return fault.New(fault.InvalidArgument, "%d links are unused; cancel some of them first", len(open))
 		default:
 			link.Secret = suite.RandomBytes(secretBytes)
 		}
+
 		if err := n.checkPairingName(tx, link); err != nil {
 			return err
 		}
+
 		link.ID = pairingID(link.Secret)
 		if err := tx.AddAudit(store.Audit{At: now, Event: audit.LinkCreated, ExpiresAt: link.ExpiresAt}); err != nil {
 			return err
@@ -227,17 +287,54 @@ func (n *Node) AddLink(ctx context.Context, t PairingTerms, secretBytes int, exp
 	return link, renewed, err
 }
 
-// AddJoin stores the wish to join the maker of a link, which replaces an unfinished join
-// with the same peer unless one is for a room. A link that has already made the peer a contact stays paired.
+// renews reports whether earlier is an unused link with the same purpose as p.
+func (p Pairing) renews(earlier Pairing) bool {
+	samePetname := p.Petname != "" && p.Petname == earlier.Petname
+	sameRoom := p.ForRoom && p.Room == earlier.Room && p.Places == earlier.Places
+	return (samePetname || sameRoom) && earlier.State == PairingWaiting
+}
+
+// inheritLink copies the secret and the owner's choices from the link that p renews.
+func (p *Pairing) inheritLink(earlier Pairing) {
+	p.Secret = earlier.Secret
+	p.CreatedAt = earlier.CreatedAt
+	p.Confirm = p.Confirm || earlier.Confirm
+	p.Replaces = cmp.Or(p.Replaces, earlier.Replaces)
+
+	p.EarlierExpiry = earlier.ExpiresAt
+	if earlier.EarlierExpiry != 0 {
+		p.EarlierExpiry = min(earlier.ExpiresAt, earlier.EarlierExpiry)
+	}
+
+	if p.Code == "" && p.Relay == earlier.Relay {
+		p.Code = earlier.Code
+	}
+}
+
+// AddJoin records that this identity is joining with the inviter's link. The join replaces an
+// unfinished one with the same peer, unless either is for a room. A link that has already made
+// the peer a contact stays paired.
 //
 // Codes: invalid_argument for this identity's own link, not_permitted for a blocked peer,
 // and those of [Node.CheckPetname].
-func (n *Node) AddJoin(ctx context.Context, inviter string, t PairingTerms, expiresAt, now int64) (join Pairing, err error) {
+func (n *Node) AddJoin(
+	ctx context.Context, inviter string, t PairingTerms, expiresAt, now int64,
+) (join Pairing, err error) {
 	if err := n.checkOther(inviter); err != nil {
-		return join, err
+		return Pairing{}, err
 	}
+
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		join = Pairing{ID: pairingID(t.Secret), Joining: true, State: PairingWaiting, Peer: inviter, CreatedAt: now, ExpiresAt: expiresAt, PairingTerms: t}
+		join = Pairing{
+			ID:           pairingID(t.Secret),
+			Joining:      true,
+			State:        PairingWaiting,
+			Peer:         inviter,
+			CreatedAt:    now,
+			ExpiresAt:    expiresAt,
+			PairingTerms: t,
+		}
+
 		row, _, err := tx.Contact(inviter, now)
 		if err != nil {
 			return err
@@ -245,58 +342,81 @@ func (n *Node) AddJoin(ctx context.Context, inviter string, t PairingTerms, expi
 		if row.State == string(admission.Blocked) {
 			return fault.New(fault.NotPermitted, "you have blocked %s, who made this link", inviter)
 		}
-		list, err := allPairings(tx, now)
+
+		earlier, found, err := findPairing(tx, join.ID, now)
 		if err != nil {
 			return err
 		}
-		var earlier Pairing
-		if i := slices.IndexFunc(list, func(p Pairing) bool { return p.ID == join.ID }); i >= 0 {
-			earlier = list[i]
-		}
-		if earlier.ID != "" && (!earlier.Joining || earlier.Peer != inviter) {
+		sameJoin := earlier.Joining && earlier.Peer == inviter
+		if found && !sameJoin {
 			return fault.New(fault.InvalidArgument, "this link has the secret of another one")
 		}
 		if err := n.checkPairingName(tx, join); err != nil {
 			return err
 		}
-		if earlier.State == PairingPaired && row.State == string(admission.Admitted) {
-			err := join.bindName(tx)
-			if err == nil {
-				err = n.choosePaired(tx, earlier, now)
-			}
-			earlier.Petname = cmp.Or(join.Petname, earlier.Petname)
-			join = earlier
-			return err
+
+		admitted := row.State == string(admission.Admitted)
+		if admitted && earlier.State == PairingPaired {
+			return n.repeatPairedJoin(tx, &join, earlier, now)
 		}
-		if join.Petname == "" {
-			join.Petname, join.Replaces, join.Renames = earlier.Petname, earlier.Replaces, earlier.Renames
-		}
-		if join.Room == "" && earlier.Room != "" {
-			join.Room, join.GuardedNames = earlier.Room, earlier.GuardedNames
-		} else if join.ForRoom {
-			join.GuardedNames = n.guardedNames()
-		}
-		join.WasContact = t.ForRoom && row.State == string(admission.Admitted)
-		if earlier.State != PairingWaiting { // the relay does not hold a request for this link
-			if err := tx.SetRequestRepeated(inviter, 0); err != nil {
-				return err
-			}
-		}
-		err = changePairings(tx, inviter, func(p *Pairing) error {
-			if p.Joining && p.Unfinished() && !p.ForRoom && !join.ForRoom {
-				p.State = PairingCancelled
-			}
-			return nil
-		})
-		if err == nil {
-			err = n.features.Changed(tx, inviter, feature.Joining, now)
-		}
-		if err != nil {
-			return err
-		}
-		return join.save(tx)
+		join.WasContact = join.ForRoom && admitted
+		return n.startJoin(tx, &join, earlier, now)
 	})
 	return join.asOf(now), err
+}
+
+// repeatPairedJoin handles a link that has already made the inviter a contact. It binds the
+// petname that join asks for, and replaces join with the finished pairing.
+func (n *Node) repeatPairedJoin(tx *store.Tx, join *Pairing, paired Pairing, now int64) error {
+	if err := join.bindName(tx); err != nil {
+		return err
+	}
+	if err := n.choosePaired(tx, paired, now); err != nil {
+		return err
+	}
+
+	paired.Petname = cmp.Or(join.Petname, paired.Petname)
+	*join = paired
+	return nil
+}
+
+// startJoin saves a waiting join. earlier is the previous attempt with the same link, or the
+// zero value. It supplies the names that join does not give.
+func (n *Node) startJoin(tx *store.Tx, join *Pairing, earlier Pairing, now int64) error {
+	if join.Petname == "" {
+		join.Petname = earlier.Petname
+		join.Replaces = earlier.Replaces
+		join.Renames = earlier.Renames
+	}
+	if join.Room == "" && earlier.Room != "" {
+		join.Room = earlier.Room
+		join.GuardedNames = earlier.GuardedNames
+	} else if join.ForRoom {
+		join.GuardedNames = n.guardedNames()
+	}
+
+	if earlier.State != PairingWaiting {
+		// The relay holds no request for this link, so one is due at once.
+		if err := tx.SetRequestRepeated(join.Peer, 0); err != nil {
+			return err
+		}
+	}
+
+	err := changePairings(tx, join.Peer, func(other *Pairing) error {
+		involvesRoom := other.ForRoom || join.ForRoom
+		if other.Joining && other.Unfinished() && !involvesRoom {
+			other.State = PairingCancelled
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	if err := n.features.Changed(tx, join.Peer, feature.Joining, now); err != nil {
+		return err
+	}
+	return join.save(tx)
 }
 
 // CancelPairing cancels an unused link or an unfinished join. Cancelling again succeeds.
@@ -304,21 +424,22 @@ func (n *Node) AddJoin(ctx context.Context, inviter string, t PairingTerms, expi
 // Code: invalid_argument if there is no such pairing, or if it has admitted a peer.
 func (n *Node) CancelPairing(ctx context.Context, id string, now int64) (p Pairing, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		list, err := allPairings(tx, now)
+		var found bool
+		p, found, err = findPairing(tx, id, now)
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(list, func(p Pairing) bool { return p.ID == id })
-		if i < 0 {
+
+		switch {
+		case !found:
 			return fault.New(fault.InvalidArgument, "there is no link with the ID %.80q", id)
-		}
-		if p = list[i]; p.State == PairingPaired || p.State == PairingAnswering {
+		case p.State == PairingPaired || p.State == PairingAnswering:
 			return fault.New(fault.InvalidArgument, "the link was already used, and %s is a contact", p.Peer)
-		}
-		if !p.Unfinished() {
+		case p.Unfinished():
+			return p.cancel(tx, now)
+		default:
 			return nil
 		}
-		return p.cancel(tx, now)
 	})
 	return p, err
 }
@@ -339,9 +460,13 @@ func (p Pairing) withdraw(tx *store.Tx, now int64) error {
 	if !p.Joining {
 		return tx.DeleteRequest(p.Peer)
 	}
+
 	row, _, err := tx.Contact(p.Peer, now)
-	if err != nil || row.State != string(admission.Pending) {
+	if err != nil {
 		return err
+	}
+	if row.State != string(admission.Pending) {
+		return nil
 	}
 	return tx.DeleteContact(p.Peer)
 }
@@ -371,41 +496,55 @@ func endPairings(tx *store.Tx, peer string) error {
 	})
 }
 
-// openLinks counts the links that keep the card open. One that is answering does, so that
-// a closed card tells a joiner without a reply that none is coming.
+// openLinks counts the links that keep the card open. A link whose reply is still unsent counts
+// too, so that a joiner who finds the card closed knows that no reply is coming.
 func (n *Node) openLinks(tx *store.Tx, now int64) (count int, err error) {
-	list, err := allPairings(tx, now)
-	for _, p := range list {
+	pairings, err := allPairings(tx, now)
+	if err != nil {
+		return 0, err
+	}
+
+	for _, p := range pairings {
 		if !p.Joining && p.Unfinished() {
 			count++
 		}
 	}
-	return count, err
+	return count, nil
 }
 
 // pairingPeers returns the inviters that have not answered, and the joiners whose reply
 // was lost. A joiner accepts a request of its inviter like a reply.
 func (n *Node) pairingPeers(tx *store.Tx, now int64) (peers []string, err error) {
-	list, err := allPairings(tx, now)
-	for _, p := range list {
-		if p.Joining && p.State == PairingWaiting || p.State == PairingAnswering {
+	pairings, err := allPairings(tx, now)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, p := range pairings {
+		awaitsInviter := p.Joining && p.State == PairingWaiting
+		if awaitsInviter || p.State == PairingAnswering {
 			peers = append(peers, p.Peer)
 		}
 	}
-	return peers, err
+	return peers, nil
 }
 
-// A room's link has several places. Each holder who takes one gets a pairing of its own, with
+// A room's link can be used several times. Each holder who uses it gets a pairing of its own, with
 // the link's secret, which then goes through the states of an ordinary link.
 
-// takePlace spends one place of a room's link and returns the holder's pairing, unsaved. row
-// is the holder's.
+// takePlace spends one use of a room's link and saves the link. It returns the holder's own
+// pairing, which the caller saves. row is the holder's contact row.
 func (p Pairing) takePlace(tx *store.Tx, holder string, row store.Contact, now int64) (Pairing, error) {
 	place := p
-	place.ID, place.CreatedAt = pairingMAC(p.Secret, "ace/pair/place/1", holder)[:pairingIDLength], now
-	place.Link, place.Places, place.Code = p.ID, 0, ""
+	place.ID = pairingMAC(p.Secret, "ace/pair/place/1", holder)[:pairingIDLength]
+	place.CreatedAt = now
+	place.Link = p.ID
+	place.Places = 0
+	place.Code = ""
 	place.WasContact = row.State == string(admission.Admitted)
-	if p.Places--; p.Places == 0 {
+
+	p.Places--
+	if p.Places == 0 {
 		p.State = PairingUsed
 	}
 	return place, p.save(tx)

@@ -25,14 +25,18 @@ const MaxDisplayName = 64
 
 func pairingNote(word, name string) string { return notePrefix + word + " " + name }
 
-// parseNote returns empty strings for a note that does not belong to a pairing.
+// parseNote splits a pairing's note. It returns empty strings for any other note.
 func parseNote(note string) (word, name string) {
 	rest, ok := strings.CutPrefix(note, notePrefix)
 	if !ok {
 		return "", ""
 	}
+
 	word, name, _ = strings.Cut(rest, " ")
-	return word, strings.ToValidUTF8(name[:min(len(name), MaxDisplayName)], "")
+	if len(name) > MaxDisplayName {
+		name = name[:MaxDisplayName]
+	}
+	return word, strings.ToValidUTF8(name, "")
 }
 
 // ReadableNote returns a request's note without the part that only programs read.
@@ -45,60 +49,85 @@ func ReadableNote(note string) string {
 
 // declineReason returns the reason to show for the note of a rejection.
 func declineReason(note string) string {
-	if word, _ := parseNote(note); word == PairingUsed || word == PairingExpired || word == PairingCancelled {
+	word, _ := parseNote(note)
+	switch word {
+	case PairingUsed, PairingExpired, PairingCancelled:
 		return "the link is " + word
+	default:
+		return note
 	}
-	return note
 }
 
 func linkProof(secret []byte, inviter, joiner string) string {
 	return pairingMAC(secret, "ace/pair/proof/1", inviter, joiner)
 }
 
-// provenLink returns the link whose secret made the proof in a note, or nil, and the
-// display name in that note. If the sender has a place of that link, it returns the place.
+// provenLink returns the link whose secret made the proof in a note, or nil, and the display name
+// in that note. If the sender has used a room's link before, it returns the sender's own pairing.
 func (n *Node) provenLink(tx *store.Tx, from, note string) (link *Pairing, name string, err error) {
 	proof, name := parseNote(note)
 	if proof == "" {
 		return nil, "", nil
 	}
-	list, err := decodePairings(tx.Pairings())
-	for _, p := range list {
-		applies := p.Link == "" && link == nil || p.Link != "" && p.Peer == from
-		if !p.Joining && applies && hmac.Equal([]byte(proof), []byte(linkProof(p.Secret, n.id.ACEID(), from))) {
+
+	pairings, err := decodePairings(tx.Pairings())
+	if err != nil {
+		return nil, name, err
+	}
+
+	for _, p := range pairings {
+		isLink := p.Link == ""
+		isUseBySender := !isLink && p.Peer == from
+		candidate := isUseBySender || (isLink && link == nil)
+		if p.Joining || !candidate {
+			continue
+		}
+
+		expected := linkProof(p.Secret, n.id.ACEID(), from)
+		if hmac.Equal([]byte(proof), []byte(expected)) {
 			link = &p
 		}
 	}
-	return link, name, err
+	return link, name, nil
 }
 
-// noteFor returns the note that an unfinished pairing adds to a contact packet, or "".
+// noteFor returns the note that a pairing adds to a contact packet, or "". The proof of the newest
+// waiting join takes precedence over the answer to the newest link that the peer has used.
 func (n *Node) noteFor(ctx context.Context, peer, kind string) (note string, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		list, err := decodePairings(tx.PairingsWith(peer))
-		for _, p := range slices.Backward(list) {
-			switch {
-			case p.Joining && p.State == PairingWaiting && kind == admission.Request:
+		pairings, err := decodePairings(tx.PairingsWith(peer))
+		if err != nil {
+			return err
+		}
+
+		for _, p := range slices.Backward(pairings) {
+			awaitsInviter := p.Joining && p.State == PairingWaiting
+			if awaitsInviter && kind == admission.Request {
 				note = pairingNote(linkProof(p.Secret, peer, n.id.ACEID()), p.OwnName)
 				return nil
-			case note == "" && !p.Joining && (p.State == PairingAnswering || p.State == PairingPaired) && kind != admission.Rejected:
+			}
+
+			admittedByLink := !p.Joining && (p.State == PairingAnswering || p.State == PairingPaired)
+			if admittedByLink && kind != admission.Rejected && note == "" {
 				note = pairingNote(p.pairedWord(), p.OwnName)
 			}
 		}
-		return err
+		return nil
 	})
 	return note, err
 }
 
-// pairingAnswered records that a relay has accepted a permit for a peer.
+// pairingAnswered completes the links that a peer has used, once a relay has accepted a permit
+// for that peer.
 func (n *Node) pairingAnswered(tx *store.Tx, peer string) error {
 	return changePairings(tx, peer, func(p *Pairing) error {
 		if p.State != PairingAnswering {
 			return nil
 		}
+
 		p.State = PairingPaired
 		n.features.WantTurn()
-		return tx.DeleteRequest(peer) // held while the reply was failing
+		return tx.DeleteRequest(peer) // the request was held while the reply was failing
 	})
 }
 

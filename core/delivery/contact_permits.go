@@ -20,17 +20,20 @@ type KeptPermit struct {
 func (n *Node) Permits(ctx context.Context, now int64) (list []KeptPermit, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		list = nil
-		kept, err := tx.Permits()
+		stored, err := tx.Permits()
 		if err != nil {
 			return err
 		}
-		for _, k := range kept {
-			valid, err := n.isValid(tx, k, now)
+
+		for _, permit := range stored {
+			valid, err := n.isValid(tx, permit, now)
 			if err != nil {
 				return err
 			}
-			if forgotten := k.Direction == store.PermitIssued && k.Delegation == ""; valid || !forgotten {
-				list = append(list, KeptPermit{k, valid})
+
+			forgotten := permit.Direction == store.PermitIssued && permit.Delegation == ""
+			if valid || !forgotten {
+				list = append(list, KeptPermit{PeerPermit: permit, Valid: valid})
 			}
 		}
 		return nil
@@ -38,18 +41,26 @@ func (n *Node) Permits(ctx context.Context, now int64) (list []KeptPermit, err e
 	return list, err
 }
 
-func (n *Node) isValid(tx *store.Tx, k store.PeerPermit, now int64) (bool, error) {
-	if k.Direction == store.PermitIssued {
-		permit, err := n.peers.LoadPermit(tx, k.Peer, store.PermitIssued)
-		return err == nil && permit.Verify(n.id.State(), n.id.ACEID(), k.Peer, now) == nil, err
+// isValid reports whether a stored permit verifies under its issuer's current log.
+func (n *Node) isValid(tx *store.Tx, stored store.PeerPermit, now int64) (bool, error) {
+	if stored.Direction == store.PermitIssued {
+		issued, err := n.peers.LoadPermit(tx, stored.Peer, store.PermitIssued)
+		if err != nil {
+			return false, err
+		}
+		verifyErr := issued.Verify(n.id.State(), n.id.ACEID(), stored.Peer, now)
+		return verifyErr == nil, nil
 	}
-	pin, err := n.peers.LoadPin(tx, k.Peer, now)
+
+	pin, err := n.peers.LoadPin(tx, stored.Peer, now)
 	if err != nil {
 		return false, err
 	}
-	var held *admission.Permit
-	held, err = n.peers.HeldPermit(tx, peers.Peer{ID: k.Peer, Pin: pin}, now)
-	return held != nil, err
+	held, err := n.peers.HeldPermit(tx, peers.Peer{ID: stored.Peer, Pin: pin}, now)
+	if err != nil {
+		return false, err
+	}
+	return held != nil, nil
 }
 
 // Standing is the state of the contact with one peer.
@@ -73,15 +84,20 @@ type PermitStanding struct {
 // Standing returns the state of the contact with a peer. Code: storage_failed.
 func (n *Node) Standing(ctx context.Context, id string, now int64) (s Standing, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		p, err := n.peers.Load(tx, id, now)
+		peer, err := n.peers.Load(tx, id, now)
 		if err != nil {
 			return err
 		}
 		s = Standing{
-			State: p.State(), ExpiresAt: p.Contact.ExpiresAt, Described: p.Agent != nil,
-			PinUsable: p.Pin != nil && p.Pin.Usable(now), Usable: p.Usable(now),
+			State:     peer.State(),
+			ExpiresAt: peer.Contact.ExpiresAt,
+			Described: peer.Agent != nil,
+			PinUsable: peer.Pin != nil && peer.Pin.Usable(now),
+			Usable:    peer.Usable(now),
 		}
-		if s.Held, err = n.permitStanding(tx, id, store.PermitHeld, now); err != nil {
+
+		s.Held, err = n.permitStanding(tx, id, store.PermitHeld, now)
+		if err != nil {
 			return err
 		}
 		s.Issued, err = n.permitStanding(tx, id, store.PermitIssued, now)
@@ -90,12 +106,16 @@ func (n *Node) Standing(ctx context.Context, id string, now int64) (s Standing, 
 	return s, err
 }
 
-func (n *Node) permitStanding(tx *store.Tx, id string, d store.PermitDirection, now int64) (s PermitStanding, err error) {
-	kept, ok, err := tx.Permit(id, d)
-	if err != nil || !ok {
-		return s, err
+func (n *Node) permitStanding(tx *store.Tx, id string, d store.PermitDirection, now int64) (PermitStanding, error) {
+	permit, found, err := tx.Permit(id, d)
+	if err != nil {
+		return PermitStanding{}, err
 	}
-	s.ExpiresAt, s.IssuedAt = kept.ExpiresAt, kept.IssuedAt
-	s.Valid, err = n.isValid(tx, store.PeerPermit{Peer: id, Direction: d, Permit: kept}, now)
-	return s, err
+	if !found {
+		return PermitStanding{}, nil
+	}
+
+	standing := PermitStanding{ExpiresAt: permit.ExpiresAt, IssuedAt: permit.IssuedAt}
+	standing.Valid, err = n.isValid(tx, store.PeerPermit{Peer: id, Direction: d, Permit: permit}, now)
+	return standing, err
 }

@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/admission"
@@ -33,23 +32,34 @@ func (c *NameConflict) Error() string {
 // peer is "" if it is not known yet.
 func FindNameConflict(tx *store.Tx, peer, name string) (*NameConflict, error) {
 	holder, err := tx.PeerNamed(name)
-	if err != nil || name == "" || holder != "" && holder == peer {
+	if err != nil {
 		return nil, err
 	}
-	old, err := tx.Petname(peer)
-	if err != nil || holder == "" && old == "" {
+	peerHasName := holder != "" && holder == peer
+	if name == "" || peerHasName {
+		return nil, nil
+	}
+
+	oldName, err := tx.Petname(peer)
+	if err != nil {
 		return nil, err
 	}
-	return &NameConflict{Name: name, Holder: holder, OldName: old}, nil
+	if holder == "" && oldName == "" {
+		return nil, nil
+	}
+	return &NameConflict{Name: name, Holder: holder, OldName: oldName}, nil
 }
 
 // RefuseRoomName fails if a room has the name that a peer is to get. Code: invalid_argument.
 func RefuseRoomName(tx *store.Tx, name string) error {
 	isRoom, err := tx.IsRoomName(name)
-	if err == nil && isRoom {
+	if err != nil {
+		return err
+	}
+	if isRoom {
 		return fault.New(fault.InvalidArgument, "%s is the name of a room; choose another name for the peer", name)
 	}
-	return err
+	return nil
 }
 
 // BindName gives a peer a petname, and takes it from any other peer. An empty name removes
@@ -60,6 +70,7 @@ func BindName(tx *store.Tx, peer, name string) error {
 	if name == "" {
 		return tx.SetName(peer, "")
 	}
+
 	name = store.NormalName(name)
 	holder, err := tx.PeerNamed(name)
 	if err != nil {
@@ -68,82 +79,145 @@ func BindName(tx *store.Tx, peer, name string) error {
 	if err := RefuseRoomName(tx, name); err != nil {
 		return err
 	}
+
 	if err := tx.SetName(holder, ""); err != nil {
 		return err
 	}
+	if err := applyNameToPairings(tx, peer, name); err != nil {
+		return err
+	}
+	return tx.SetName(peer, name)
+}
+
+// applyNameToPairings updates the unfinished pairings after the owner has named a peer.
+func applyNameToPairings(tx *store.Tx, peer, name string) error {
 	row, _, err := tx.Contact(peer, 0) // only a pending row depends on the time
 	if err != nil {
 		return err
 	}
-	list, err := decodePairings(tx.Pairings())
+	admitted := row.State == string(admission.Admitted)
+
+	pairings, err := decodePairings(tx.Pairings())
 	if err != nil {
 		return err
 	}
-	for _, p := range list {
-		switch samePeer, sameName := p.Peer == peer, p.Petname == name; {
-		case !p.Unfinished():
+
+	for _, p := range pairings {
+		if !p.Unfinished() {
 			continue
-		case samePeer != sameName:
-			p.Petname, p.Replaces, p.Renames = "", "", ""
-		case samePeer && p.State == PairingConfirming && row.State == string(admission.Admitted):
-			p.State = PairingAnswering // the name was all that remained to be decided
+		}
+
+		samePeer := p.Peer == peer
+		sameName := p.Petname == name
+		contradictsOwner := samePeer != sameName
+		awaitedOnlyName := samePeer && admitted && p.State == PairingConfirming
+		switch {
+		case contradictsOwner:
+			p.Petname = ""
+			p.Replaces = ""
+			p.Renames = ""
+		case awaitedOnlyName:
+			p.State = PairingAnswering
 		default:
 			continue
 		}
+
 		if err := p.save(tx); err != nil {
 			return err
 		}
 	}
-	return tx.SetName(peer, name)
+	return nil
 }
 
 // NameIsUndecided reports whether a link for a petname awaits the owner's decision, or
 // whether the owner has agreed that an unanswered link or join takes the name from its
 // holder. Such a name resolves to nobody, even if a peer still has it.
 func NameIsUndecided(tx *store.Tx, name string, now int64) (bool, error) {
-	list, err := allPairings(tx, now)
+	pairings, err := allPairings(tx, now)
+	if err != nil {
+		return false, err
+	}
+
 	name = store.NormalName(name)
-	return slices.ContainsFunc(list, func(p Pairing) bool {
-		return p.Petname == name && (p.State == PairingWaiting && p.Replaces != "" || p.State == PairingConfirming)
-	}), err
+	for _, p := range pairings {
+		willTakeName := p.State == PairingWaiting && p.Replaces != ""
+		awaitsOwner := p.State == PairingConfirming
+		if p.Petname == name && (willTakeName || awaitsOwner) {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // mayBind reports whether the owner has agreed to all that naming the peer would change.
 func (p Pairing) mayBind(tx *store.Tx) (bool, error) {
-	if isRoom, err := tx.IsRoomName(p.Petname); err != nil || isRoom {
+	isRoom, err := tx.IsRoomName(p.Petname)
+	if err != nil {
 		return false, err
 	}
-	c, err := FindNameConflict(tx, p.Peer, p.Petname)
-	return c == nil || (c.OldName == "" || c.OldName == p.Renames) && (c.Holder == "" || c.Holder == p.Replaces), err
+	if isRoom {
+		return false, nil
+	}
+
+	conflict, err := FindNameConflict(tx, p.Peer, p.Petname)
+	if err != nil {
+		return false, err
+	}
+	if conflict == nil {
+		return true, nil
+	}
+
+	mayRenamePeer := conflict.OldName == "" || conflict.OldName == p.Renames
+	mayTakeName := conflict.Holder == "" || conflict.Holder == p.Replaces
+	return mayRenamePeer && mayTakeName, nil
 }
 
 // bindName names the peer of a pairing that has succeeded. If that would change a petname
 // without the owner's agreement, the pairing loses its name instead. The caller saves p.
 func (p *Pairing) bindName(tx *store.Tx) error {
-	switch agreed, err := p.mayBind(tx); {
-	case err != nil || p.Petname == "":
+	agreed, err := p.mayBind(tx)
+	if err != nil {
 		return err
-	case !agreed:
+	}
+	if !agreed {
 		p.Petname = ""
+	}
+
+	if p.Petname == "" {
 		return nil
 	}
 	return BindName(tx, p.Peer, p.Petname)
 }
 
 // needsDecision reports whether the owner must decide about the peer that has used a link.
-// row is that peer's.
+// row is that peer's contact row.
 func (p Pairing) needsDecision(tx *store.Tx, row store.Contact) (bool, error) {
-	r, revoked, err := tx.Revocation(p.Peer)
-	admitted := row.State == string(admission.Admitted)
-	if err != nil || p.Confirm || revoked && !r.Automatic && !admitted {
+	revocation, revoked, err := tx.Revocation(p.Peer)
+	if err != nil {
 		return true, err
+	}
+
+	admitted := row.State == string(admission.Admitted)
+	revokedByOwner := revoked && !revocation.Automatic && !admitted
+	if p.Confirm || revokedByOwner {
+		return true, nil
 	}
 	if p.Petname == "" {
 		return false, nil
 	}
-	if agreed, err := p.mayBind(tx); err != nil || !agreed || revoked {
+
+	agreed, err := p.mayBind(tx)
+	if err != nil {
 		return true, err
 	}
+	if !agreed || revoked {
+		return true, nil
+	}
+
 	holder, err := tx.PeerNamed(p.Petname)
-	return admitted && holder != p.Peer, err
+	if err != nil {
+		return true, err
+	}
+	namesExistingContact := admitted && holder != p.Peer
+	return namesExistingContact, nil
 }

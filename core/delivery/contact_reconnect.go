@@ -21,32 +21,50 @@ const ReasonReconnect = "reconnect"
 // reconnectSeconds is how long after a lapse is noticed the attempts to reconnect go on.
 const reconnectSeconds = 400 * 86400
 
-func (n *Node) lapsedContacts(tx *store.Tx, now int64) ([]string, error) { return tx.Reconnecting(now) }
+func (n *Node) lapsedContacts(tx *store.Tx, now int64) ([]string, error) {
+	return tx.Reconnecting(now)
+}
 
+// expectedReconnects counts the lapsed contacts for which the card is open.
 func (n *Node) expectedReconnects(tx *store.Tx, now int64) (int, error) {
 	if !n.reconnect {
 		return 0, nil
 	}
-	peers, err := tx.Reconnecting(now)
-	return len(peers), err
+
+	lapsed, err := tx.Reconnecting(now)
+	if err != nil {
+		return 0, err
+	}
+	return len(lapsed), nil
 }
 
 // MarkLapses marks the contacts whose permits have expired. Codes: storage_failed, lock_busy.
 func (n *Node) MarkLapses(ctx context.Context, now int64) error {
-	var peers []string
-	find := func(tx *store.Tx) (err error) {
-		peers, err = tx.UnmarkedLapses(now)
+	// There are usually none, so check before taking the write lock.
+	var lapsed []string
+	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
+		lapsed, err = tx.UnmarkedLapses(now)
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	if err := n.store.View(ctx, find); err != nil || len(peers) == 0 {
-		return err
+	if len(lapsed) == 0 {
+		return nil
 	}
+
 	return n.store.Update(ctx, func(tx *store.Tx) error {
-		err := find(tx)
-		for i := 0; err == nil && i < len(peers); i++ {
-			err = tx.MarkLapsed(peers[i], now, now+reconnectSeconds)
+		lapsed, err := tx.UnmarkedLapses(now)
+		if err != nil {
+			return err
 		}
-		return err
+
+		for _, peer := range lapsed {
+			if err := tx.MarkLapsed(peer, now, now+reconnectSeconds); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 
@@ -54,26 +72,41 @@ func (n *Node) MarkLapses(ctx context.Context, now int64) error {
 // reports whether the attempts to reconnect go on. Codes: storage_failed, lock_busy.
 func (n *Node) CheckLapse(ctx context.Context, id string, now int64) (reconnecting bool, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		p, err := n.peers.Load(tx, id, now)
-		if err == nil {
-			reconnecting, err = n.checkLapse(tx, p, now)
+		peer, err := n.peers.Load(tx, id, now)
+		if err != nil {
+			return err
 		}
+		reconnecting, err = n.checkLapse(tx, peer, now)
 		return err
 	})
 	return reconnecting, err
 }
 
+// checkLapse is [Node.CheckLapse] inside a transaction.
 func (n *Node) checkLapse(tx *store.Tx, p peers.Peer, now int64) (reconnecting bool, err error) {
-	if valid, err := n.peers.HeldPermit(tx, p, now); err != nil || valid != nil {
+	validPermit, err := n.peers.HeldPermit(tx, p, now)
+	if err != nil {
 		return false, err
 	}
-	kept, ok, err := tx.Permit(p.ID, store.PermitHeld)
-	if err != nil || !ok || kept.IssuedAt > now+wire.TimestampWindowSeconds { // the clock is behind
+	if validPermit != nil {
+		return false, nil
+	}
+
+	stored, found, err := tx.Permit(p.ID, store.PermitHeld)
+	if err != nil {
 		return false, err
 	}
+	clockIsBehind := stored.IssuedAt > now+wire.TimestampWindowSeconds
+	if !found || clockIsBehind {
+		return false, nil
+	}
+
 	if err := tx.MarkLapsed(p.ID, now, now+reconnectSeconds); err != nil {
 		return false, err
 	}
 	until, err := tx.ReconnectUntil(p.ID)
-	return until > now, err
+	if err != nil {
+		return false, err
+	}
+	return until > now, nil
 }

@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"context"
-	"slices"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/peers"
@@ -37,17 +36,27 @@ func (n *Node) RefreshesDue(ctx context.Context, now int64) (due []store.Contact
 	if !n.id.State().Usable(now) {
 		return nil, nil
 	}
+
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		if due, err = tx.ContactsDueARefresh(n.peers.Delegation(), now); err != nil {
+		due, err = tx.ContactsDueARefresh(n.peers.Delegation(), now)
+		if err != nil {
 			return err
 		}
+		renewals, err := tx.ContactsDueARenewal(renewal(now))
+		if err != nil {
+			return err
+		}
+
 		listed := map[string]bool{}
 		for _, row := range due {
 			listed[row.Peer] = true
 		}
-		ending, err := tx.ContactsDueARenewal(renewal(now))
-		due = append(due, slices.DeleteFunc(ending, func(row store.Contact) bool { return listed[row.Peer] })...)
-		return err
+		for _, row := range renewals {
+			if !listed[row.Peer] {
+				due = append(due, row)
+			}
+		}
+		return nil
 	})
 	return due, err
 }
@@ -58,16 +67,29 @@ func (n *Node) RefreshDue(ctx context.Context, peer string, now int64) (due bool
 	if !n.id.State().Usable(now) {
 		return false, nil
 	}
+
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		if due, err = tx.ContactDueARefresh(peer, n.peers.Delegation(), now); err == nil && !due {
-			due, err = tx.ContactDueARenewal(peer, renewal(now))
-		}
-		if err != nil || !due {
+		needed, err := tx.ContactDueARefresh(peer, n.peers.Delegation(), now)
+		if err != nil {
 			return err
 		}
+		if !needed {
+			needed, err = tx.ContactDueARenewal(peer, renewal(now))
+			if err != nil {
+				return err
+			}
+		}
+		if !needed {
+			return nil
+		}
+
+		// A request must carry this identity's descriptor.
 		own, err := n.ownAgent(tx, now)
+		if err != nil {
+			return err
+		}
 		due = own != nil
-		return err
+		return nil
 	})
 	return due, err
 }
@@ -85,16 +107,20 @@ func (n *Node) CheckOwnDescriptor(ctx context.Context, now int64) error {
 func (n *Node) contactProfile(p peers.Peer, asked string) (string, error) {
 	if asked != "" {
 		if !n.shares(asked, p.Agent.Profiles) {
-			return "", fault.New(fault.InvalidArgument, "you and the peer do not both support profile %.80q with the same digest", asked)
+			return "", fault.New(fault.InvalidArgument,
+				"you and the peer do not both support profile %.80q with the same digest", asked)
 		}
 		return asked, nil
 	}
-	if p.Contact.Profile != "" && n.shares(p.Contact.Profile, p.Agent.Profiles) {
-		return p.Contact.Profile, nil
+
+	recorded := p.Contact.Profile
+	if recorded != "" && n.shares(recorded, p.Agent.Profiles) {
+		return recorded, nil
 	}
-	for _, m := range n.profiles.Manifests() {
-		if m.ID != profile.CoreID && n.shares(m.ID, p.Agent.Profiles) {
-			return m.ID, nil
+
+	for _, manifest := range n.profiles.Manifests() {
+		if manifest.ID != profile.CoreID && n.shares(manifest.ID, p.Agent.Profiles) {
+			return manifest.ID, nil
 		}
 	}
 	return "", fault.New(fault.InvalidArgument, "you and the peer share no profile with the same digest")

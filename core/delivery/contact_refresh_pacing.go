@@ -27,30 +27,38 @@ func (n *Node) NoteAway(ctx context.Context, peer string, now int64) error {
 	return n.store.Update(ctx, func(tx *store.Tx) error { return tx.SetRequestFailed(peer, now) })
 }
 
+// isRecentRequest reports whether it is too early to repeat the request made at the given time.
 func isRecentRequest(at, now int64) bool {
-	return now-at < repeatAfter && at-now <= wire.TimestampWindowSeconds
+	clockWentBack := at-now > wire.TimestampWindowSeconds
+	return now-at < repeatAfter && !clockWentBack
 }
 
 // skipAway splits peers into those to ask now and those that were recently away. Of the
 // latter, the awayRetries that have waited longest are asked last.
 func skipAway(tx *store.Tx, peers []string, now int64) (ask, away []string, err error) {
-	failed := map[string]int64{}
+	failedAt := map[string]int64{}
 	for _, peer := range peers {
-		if failed[peer], err = tx.RequestFailed(peer); err != nil {
+		at, err := tx.RequestFailed(peer)
+		if err != nil {
 			return nil, nil, err
 		}
-		if isRecentRequest(failed[peer], now) {
+
+		failedAt[peer] = at
+		if isRecentRequest(at, now) {
 			away = append(away, peer)
 		} else {
 			ask = append(ask, peer)
 		}
 	}
+
 	// The order also lets runs that are cut short reach every peer in turn.
-	byFailure := func(a, b string) int { return cmp.Compare(failed[a], failed[b]) }
-	slices.SortStableFunc(ask, byFailure)
-	slices.SortStableFunc(away, byFailure)
+	oldestFailureFirst := func(a, b string) int { return cmp.Compare(failedAt[a], failedAt[b]) }
+	slices.SortStableFunc(ask, oldestFailureFirst)
+	slices.SortStableFunc(away, oldestFailureFirst)
+
 	retries := min(len(away), awayRetries)
-	return append(ask, away[:retries]...), away[retries:], nil
+	ask = append(ask, away[:retries]...)
+	return ask, away[retries:], nil
 }
 
 // PlanRefreshes returns the peers of [Node.RefreshesDue] that one upkeep run asks, and those
@@ -58,30 +66,40 @@ func skipAway(tx *store.Tx, peers []string, now int64) (ask, away []string, err 
 // Renewals that become due together are spread over several runs.
 func (n *Node) PlanRefreshes(ctx context.Context, now int64) (ask, away []string, err error) {
 	due, err := n.RefreshesDue(ctx, now)
-	if err != nil || len(due) == 0 {
+	if err != nil {
 		return nil, nil, err
 	}
+	if len(due) == 0 {
+		return nil, nil, nil
+	}
+
 	err = n.store.View(ctx, func(tx *store.Tx) error {
 		var peers []string
-		issuedAt, canWait := map[string]int64{}, map[string]bool{}
+		issuedAt := map[string]int64{}
+		canWait := map[string]bool{}
 		for _, row := range due {
-			peers = append(peers, row.Peer)
-			if issuedAt[row.Peer], canWait[row.Peer], err = n.refreshUrgency(tx, row.Peer, now); err != nil {
+			issuedAt[row.Peer], canWait[row.Peer], err = n.refreshUrgency(tx, row.Peer, now)
+			if err != nil {
 				return err
 			}
+			peers = append(peers, row.Peer)
 		}
+
 		slices.SortStableFunc(peers, func(a, b string) int { return cmp.Compare(issuedAt[a], issuedAt[b]) })
-		if peers, away, err = skipAway(tx, peers, now); err != nil {
+		peers, away, err = skipAway(tx, peers, now)
+		if err != nil {
 			return err
 		}
+
 		early := 0
 		for _, peer := range peers {
 			if canWait[peer] {
+				if early == earlyRenewals {
+					continue
+				}
 				early++
 			}
-			if !canWait[peer] || early <= earlyRenewals {
-				ask = append(ask, peer)
-			}
+			ask = append(ask, peer)
 		}
 		return nil
 	})
@@ -96,9 +114,18 @@ func (n *Node) refreshUrgency(tx *store.Tx, peer string, now int64) (issuedAt in
 		return 0, false, err
 	}
 	held, _, err := tx.Permit(peer, store.PermitHeld)
-	if err != nil || min(issued.ExpiresAt, held.ExpiresAt) <= now+renewAhead-renewalSlack {
-		return issued.IssuedAt, false, err
+	if err != nil {
+		return 0, false, err
 	}
+
+	dueSince := min(issued.ExpiresAt, held.ExpiresAt) - renewAhead
+	if now >= dueSince+renewalSlack {
+		return issued.IssuedAt, false, nil
+	}
+
 	urgent, err := tx.ContactDueARefresh(peer, n.peers.Delegation(), now)
-	return issued.IssuedAt, !urgent, err
+	if err != nil {
+		return 0, false, err
+	}
+	return issued.IssuedAt, !urgent, nil
 }

@@ -15,11 +15,18 @@ import (
 
 // sendReply sends a pending reply. It stays pending after a transient failure or a cancellation.
 func (n *Node) sendReply(ctx context.Context, reply contactPacket, now int64) error {
-	err := n.sendContact(ctx, reply, now)
-	if err == nil || isTransient(err) || ctx.Err() != nil || errors.Is(err, context.Canceled) {
-		return err
+	sendErr := n.sendContact(ctx, reply, now)
+	if sendErr == nil {
+		return nil
 	}
-	return errors.Join(err, n.dropReply(ctx, reply.to.ID))
+
+	cancelled := ctx.Err() != nil || errors.Is(sendErr, context.Canceled)
+	if cancelled || isTransient(sendErr) {
+		return sendErr
+	}
+
+	dropErr := n.dropReply(ctx, reply.to.ID)
+	return errors.Join(sendErr, dropErr)
 }
 
 func (n *Node) dropReply(ctx context.Context, id string) error {
@@ -33,18 +40,25 @@ func (n *Node) dropReply(ctx context.Context, id string) error {
 func (n *Node) RepeatReply(ctx context.Context, id string, now int64) (pending bool, err error) {
 	reply := contactPacket{kind: admission.Accepted}
 	err = n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if reply.profile, err = tx.PendingReply(id); err != nil || reply.profile == "" {
+		reply.profile, err = tx.PendingReply(id)
+		if err != nil {
 			return err
 		}
-		if reply.to, err = n.peers.Load(tx, id, now); err == nil {
-			reply.permit, err = n.peers.HeldPermit(tx, reply.to, now)
+
+		pending = reply.profile != ""
+		if !pending {
+			return nil
 		}
-		return err
+		return n.addressContactPacket(tx, &reply, id, now)
 	})
-	switch {
-	case err != nil || reply.profile == "":
+	if err != nil {
 		return false, err
-	case reply.permit == nil:
+	}
+	if !pending {
+		return false, nil
+	}
+
+	if reply.permit == nil {
 		return false, n.dropReply(ctx, id)
 	}
 	return true, n.sendReply(ctx, reply, now)

@@ -38,7 +38,8 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 	if err != nil {
 		return err
 	}
-	if c.to, err = n.peers.EnsureAgent(ctx, c.to, now); err != nil {
+	c.to, err = n.peers.EnsureAgent(ctx, c.to, now)
+	if err != nil {
 		return err
 	}
 	if c.permit != nil {
@@ -47,44 +48,70 @@ func (n *Node) sendContact(ctx context.Context, c contactPacket, now int64) erro
 			return err
 		}
 	}
-	var reply *admission.Permit
+
+	var issued *admission.Permit
 	if c.kind != admission.Rejected {
-		if reply, err = n.peers.IssuePermit(c.to.ID, now); err != nil {
+		issued, err = n.peers.IssuePermit(c.to.ID, now)
+		if err != nil {
 			return err
 		}
 	}
 	if c.note == "" {
-		if c.note, err = n.noteFor(ctx, c.to.ID, c.kind); err != nil {
+		c.note, err = n.noteFor(ctx, c.to.ID, c.kind)
+		if err != nil {
 			return err
 		}
 	}
-	content := n.coreContent(profile.ContactType, admission.Body(c.kind, c.profile, c.note, source, reply))
-	relays := c.relays
-	if relays == nil {
-		relays = c.to.Agent.Relays
+	content := n.coreContent(profile.ContactType, admission.Body(c.kind, c.profile, c.note, source, issued))
+
+	if c.relays == nil {
+		c.relays = c.to.Agent.Relays
 	}
-	if err := n.postCore(ctx, c.to, relays, content, c.permit, now); err != nil || reply == nil {
+	if err := n.postCore(ctx, c.to, c.relays, content, c.permit, now); err != nil {
 		return err
 	}
+
+	if issued == nil {
+		return nil
+	}
 	return n.store.Update(ctx, func(tx *store.Tx) error {
-		if err := tx.ClearPrekeyLost(c.to.ID); err != nil {
-			return err
-		}
-		if err := n.pairingAnswered(tx, c.to.ID); err != nil {
-			return err
-		}
-		if c.kind == admission.Accepted {
-			if err := tx.SetPendingReply(c.to.ID, ""); err != nil {
-				return err
-			}
-		}
-		if c.kind == admission.Request && c.to.State() == admission.Admitted {
-			if err := tx.SetUnanswered(c.to.ID); err != nil {
-				return err
-			}
-		}
-		return n.peers.RecordIssued(tx, c.to.ID, reply, now)
+		return n.recordContactPosted(tx, c, issued, now)
 	})
+}
+
+// recordContactPosted records that a relay has accepted c, which carries the permit issued.
+func (n *Node) recordContactPosted(tx *store.Tx, c contactPacket, issued *admission.Permit, now int64) error {
+	if err := tx.ClearPrekeyLost(c.to.ID); err != nil {
+		return err
+	}
+	if err := n.pairingAnswered(tx, c.to.ID); err != nil {
+		return err
+	}
+
+	if c.kind == admission.Accepted {
+		if err := tx.SetPendingReply(c.to.ID, ""); err != nil {
+			return err
+		}
+	}
+
+	isRefresh := c.kind == admission.Request && c.to.State() == admission.Admitted
+	if isRefresh {
+		if err := tx.SetUnanswered(c.to.ID); err != nil {
+			return err
+		}
+	}
+
+	return n.peers.RecordIssued(tx, c.to.ID, issued, now)
+}
+
+// addressContactPacket sets the recipient of c, and the recipient's permit if a valid one is held.
+func (n *Node) addressContactPacket(tx *store.Tx, c *contactPacket, peer string, now int64) (err error) {
+	c.to, err = n.peers.Load(tx, peer, now)
+	if err != nil {
+		return err
+	}
+	c.permit, err = n.peers.HeldPermit(tx, c.to, now)
+	return err
 }
 
 // ContactRequest is a request to connect (05#flow step 1).
@@ -107,16 +134,20 @@ type ContactRequest struct {
 // Code: not_permitted for a blocked peer.
 func (n *Node) CanSend(ctx context.Context, id string, now int64) (withPermit bool, err error) {
 	err = n.store.View(ctx, func(tx *store.Tx) error {
-		p, err := n.peers.Load(tx, id, now)
+		peer, err := n.peers.Load(tx, id, now)
 		if err != nil {
 			return err
 		}
-		if p.State() == admission.Blocked {
+		if peer.State() == admission.Blocked {
 			return fault.New(fault.NotPermitted, "%s is blocked", id)
 		}
-		permit, err := n.peers.HeldPermit(tx, p, now)
+
+		permit, err := n.peers.HeldPermit(tx, peer, now)
+		if err != nil {
+			return err
+		}
 		withPermit = permit != nil
-		return err
+		return nil
 	})
 	return withPermit, err
 }
@@ -129,74 +160,113 @@ func (n *Node) CanSend(ctx context.Context, id string, now int64) (withPermit bo
 // and relays.
 func (n *Node) SendRequest(ctx context.Context, q ContactRequest, now int64) (store.Contact, error) {
 	if len(q.Note) > wire.MaxNoteBytes {
-		return store.Contact{}, fault.New(fault.InvalidArgument, "note has %d bytes, more than %d", len(q.Note), wire.MaxNoteBytes)
+		return store.Contact{}, fault.New(fault.InvalidArgument,
+			"note has %d bytes, more than %d", len(q.Note), wire.MaxNoteBytes)
 	}
-	p, err := n.peers.View(ctx, q.To, now)
+
+	peer, err := n.peers.View(ctx, q.To, now)
 	if err != nil {
 		return store.Contact{}, err
 	}
-	if p, err = n.peers.EnsureAgent(ctx, p, now); err != nil {
+	peer, err = n.peers.EnsureAgent(ctx, peer, now)
+	if err != nil {
 		return store.Contact{}, err
 	}
-	if q.Profile == "" && p.Contact.Profile == "" && n.shares(q.Prefer, p.Agent.Profiles) {
+
+	hasProfile := q.Profile != "" || peer.Contact.Profile != ""
+	if !hasProfile && n.shares(q.Prefer, peer.Agent.Profiles) {
 		q.Profile = q.Prefer
 	}
-	if q.Profile, err = n.contactProfile(p, q.Profile); err != nil {
+	q.Profile, err = n.contactProfile(peer, q.Profile)
+	if err != nil {
 		return store.Contact{}, err
 	}
-	row, permit, err := n.recordPending(ctx, p, q, now)
+
+	row, permit, err := n.recordPending(ctx, peer, q, now)
 	if err != nil {
-		return store.Contact{}, n.noteDenial(ctx, p.ID, err, now)
+		return store.Contact{}, n.noteDenial(ctx, peer.ID, err, now)
 	}
-	packet := contactPacket{to: p, permit: permit, kind: admission.Request, profile: q.Profile, note: q.Note}
+
+	packet := contactPacket{to: peer, permit: permit, kind: admission.Request, profile: q.Profile, note: q.Note}
 	if permit == nil {
 		packet.relays = []string{q.Home}
 	}
-	if err := n.sendContact(ctx, packet, now); err != nil {
-		if ctx.Err() == nil && !isTransient(err) {
-			return p.Contact, n.undoPending(ctx, p, row, err, now)
-		}
-		if q.Repeat && permit == nil && row.State == string(admission.Pending) {
-			err = n.keepIfRefused(ctx, q, err)
-		}
-		return row, err
+	sendErr := n.sendContact(ctx, packet, now)
+	if sendErr == nil {
+		return row, nil
 	}
-	return row, nil
+
+	permanent := ctx.Err() == nil && !isTransient(sendErr)
+	if permanent {
+		return peer.Contact, n.undoPending(ctx, peer, row, sendErr, now)
+	}
+	askedAsStranger := permit == nil && row.State == string(admission.Pending)
+	if q.Repeat && askedAsStranger {
+		return row, n.keepIfRefused(ctx, q, sendErr)
+	}
+	return row, sendErr
 }
 
-func (n *Node) recordPending(ctx context.Context, p peers.Peer, q ContactRequest, now int64) (row store.Contact, permit *admission.Permit, err error) {
+// recordPending checks that a request may be made, and stores the peer as pending unless it is
+// admitted. It returns the peer's contact row, and its permit if a valid one is held.
+func (n *Node) recordPending(
+	ctx context.Context, p peers.Peer, q ContactRequest, now int64,
+) (row store.Contact, permit *admission.Permit, err error) {
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		if row, _, err = tx.Contact(p.ID, now); err != nil {
+		row, _, err = tx.Contact(p.ID, now)
+		if err != nil {
 			return err
 		}
-		if permit, err = n.peers.HeldPermit(tx, p, now); err != nil {
+		permit, err = n.peers.HeldPermit(tx, p, now)
+		if err != nil {
 			return err
 		}
-		switch {
-		case row.State == string(admission.Blocked):
+
+		if row.State == string(admission.Blocked) {
 			return fault.New(fault.NotPermitted, "%s is blocked", p.ID)
-		case permit == nil && q.Home == "":
-			return fault.New(fault.NotPermitted, "you have no permit from %s, and it does not accept contact requests", p.ID)
 		}
-		err := n.passNote(tx, p.ID, q.Note, now)
-		if err == nil && q.ByOwner {
-			err = n.choose(tx, p.ID, false, now)
+		if permit == nil && q.Home == "" {
+			return fault.New(fault.NotPermitted,
+				"you have no permit from %s, and it does not accept contact requests", p.ID)
 		}
-		if err != nil || row.State == string(admission.Admitted) {
+		if err := n.passNote(tx, p.ID, q.Note, now); err != nil {
 			return err
 		}
+
+		if q.ByOwner {
+			if err := n.choose(tx, p.ID, false, now); err != nil {
+				return err
+			}
+		}
+		if row.State == string(admission.Admitted) {
+			return nil
+		}
+
 		row = store.Contact{
-			Peer: p.ID, State: string(admission.Pending), Profile: q.Profile, Since: now, ExpiresAt: now + wire.OfflineWindowSeconds,
+			Peer:      p.ID,
+			State:     string(admission.Pending),
+			Profile:   q.Profile,
+			Since:     now,
+			ExpiresAt: now + wire.OfflineWindowSeconds,
 		}
-		if err := errors.Join(tx.SetDeclineReason(p.ID, ""), tx.DeleteRefusedRequest(p.ID)); err != nil {
-			return err
-		}
-		if err := note(tx, audit.ContactRequested, p.ID, now); err != nil {
-			return err
-		}
-		return tx.SetContact(row)
+		return savePendingContact(tx, row, now)
 	})
 	return row, permit, err
+}
+
+// savePendingContact stores the row of a new request, and clears the outcome of an earlier one.
+func savePendingContact(tx *store.Tx, row store.Contact, now int64) error {
+	if err := tx.SetDeclineReason(row.Peer, ""); err != nil {
+		return err
+	}
+	if err := tx.DeleteRefusedRequest(row.Peer); err != nil {
+		return err
+	}
+
+	if err := note(tx, audit.ContactRequested, row.Peer, now); err != nil {
+		return err
+	}
+	return tx.SetContact(row)
 }
 
 // undoPending restores the peer's previous row after a refused request, and returns the
@@ -204,14 +274,25 @@ func (n *Node) recordPending(ctx context.Context, p peers.Peer, q ContactRequest
 func (n *Node) undoPending(ctx context.Context, p peers.Peer, pending store.Contact, refused error, now int64) error {
 	err := n.store.Update(ctx, func(tx *store.Tx) error {
 		row, _, err := tx.Contact(p.ID, pending.Since)
-		if err != nil || row != pending {
+		if err != nil {
 			return err
 		}
-		undone := store.Audit{At: now, Event: audit.ContactRequestRefused, Code: string(fault.CodeOf(refused)), Peer: p.ID}
-		if err := tx.AddAudit(undone); err != nil {
+		if row != pending {
+			return nil
+		}
+
+		err = tx.AddAudit(store.Audit{
+			At:    now,
+			Event: audit.ContactRequestRefused,
+			Code:  string(fault.CodeOf(refused)),
+			Peer:  p.ID,
+		})
+		if err != nil {
 			return err
 		}
-		if p.Contact.State == "" {
+
+		wasStranger := p.Contact.State == ""
+		if wasStranger {
 			return tx.DeleteContact(p.ID)
 		}
 		return tx.SetContact(p.Contact)
@@ -222,15 +303,16 @@ func (n *Node) undoPending(ctx context.Context, p peers.Peer, pending store.Cont
 	return refused
 }
 
+// findRequest returns a peer's held request, unless that has expired.
 func (n *Node) findRequest(tx *store.Tx, from string, now int64) (*admission.Contact, error) {
-	q, ok, err := tx.Request(from, now-wire.ContactRequestTTLSeconds)
+	stored, found, err := tx.Request(from, now-wire.ContactRequestTTLSeconds)
 	if err != nil {
 		return nil, err
 	}
-	if !ok {
+	if !found {
 		return nil, fault.New(fault.InvalidArgument, "there is no contact request from %.80q", from)
 	}
-	return DecodeRequest(q)
+	return DecodeRequest(stored)
 }
 
 // DecodeRequest decodes a stored contact request. Code: storage_failed.
@@ -268,84 +350,115 @@ func noReply(err error) error {
 // no longer enabled (05#contact-requests), not_permitted for a blocked peer,
 // identity_unavailable, and those of 04#verification, lookups, permits and relays.
 func (n *Node) AcceptRequest(ctx context.Context, from string, now int64) (store.Contact, error) {
-	c, permit, err := n.openRequest(ctx, from, now)
+	request, permit, err := n.openRequest(ctx, from, now)
 	if err != nil {
 		return store.Contact{}, err
 	}
-	if _, enabled := n.profiles.Profile(c.Profile); !enabled {
-		return store.Contact{}, fault.New(fault.UnsupportedSchema, "the request is for the profile %.80q, which is no longer enabled", c.Profile)
+	if _, enabled := n.profiles.Profile(request.Profile); !enabled {
+		return store.Contact{}, fault.New(fault.UnsupportedSchema,
+			"the request is for the profile %.80q, which is no longer enabled", request.Profile)
 	}
-	row, err := n.admitRequester(ctx, from, c, permit, now)
+
+	row, err := n.admitRequester(ctx, from, request, permit, now)
 	if err != nil {
 		return store.Contact{}, err
 	}
-	p, err := n.peers.View(ctx, from, now)
+
+	peer, err := n.peers.View(ctx, from, now)
 	if err != nil {
 		return row, err
 	}
-	if err := n.sendContact(ctx, contactPacket{to: p, permit: permit, kind: admission.Accepted, profile: c.Profile}, now); err != nil {
+	reply := contactPacket{to: peer, permit: permit, kind: admission.Accepted, profile: request.Profile}
+	if err := n.sendContact(ctx, reply, now); err != nil {
 		return row, noReply(err)
 	}
+
 	return row, n.store.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRequest(from) })
 }
 
-func (n *Node) openRequest(ctx context.Context, from string, now int64) (c *admission.Contact, permit *admission.Permit, err error) {
-	err = n.store.View(ctx, func(tx *store.Tx) error {
-		c, err = n.findRequest(tx, from, now)
+// openRequest returns a peer's held request and the permit in it, which it does not verify.
+func (n *Node) openRequest(ctx context.Context, from string, now int64) (*admission.Contact, *admission.Permit, error) {
+	var request *admission.Contact
+	err := n.store.View(ctx, func(tx *store.Tx) (err error) {
+		request, err = n.findRequest(tx, from, now)
 		return err
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	permit, err = admission.DecodePermit(c.Permit)
-	return c, permit, fault.Wrapf(fault.StorageFailed, err, "contact request of %s", from)
+
+	permit, err := admission.DecodePermit(request.Permit)
+	if err != nil {
+		return nil, nil, fault.Wrapf(fault.StorageFailed, err, "contact request of %s", from)
+	}
+	return request, permit, nil
 }
 
 // admitRequester is AcceptRequest's transaction. If the descriptor in the request has
 // expired meanwhile, it looks up a current one, and reports a failure of that lookup
 // (04#caching).
-func (n *Node) admitRequester(ctx context.Context, from string, c *admission.Contact, permit *admission.Permit, now int64) (row store.Contact, err error) {
-	accept := func(tx *store.Tx, source wire.Value) error {
-		if row, _, err = tx.Contact(from, now); err != nil {
+func (n *Node) admitRequester(
+	ctx context.Context, from string, c *admission.Contact, permit *admission.Permit, now int64,
+) (row store.Contact, err error) {
+	acceptWith := func(source wire.Value) error {
+		return n.store.Update(ctx, func(tx *store.Tx) (err error) {
+			row, err = n.recordAcceptedRequest(tx, from, c.Profile, source, permit, now)
 			return err
-		}
-		if row.State == string(admission.Blocked) {
-			return fault.New(fault.NotPermitted, "%s is blocked", from)
-		}
-		if err := n.admit(tx, from, source, permit, now); err != nil {
-			return err
-		}
-		if err := n.chooseRequester(tx, from, now); err != nil {
-			return err
-		}
-		if err := decideLinks(tx, from, PairingAnswering); err != nil {
-			return err
-		}
-		if err := note(tx, audit.ContactRequestAccepted, from, now); err != nil {
-			return err
-		}
-		if row.State == string(admission.Admitted) {
-			return tx.SetContact(row)
-		}
-		if err := note(tx, audit.ContactAdmitted, from, now); err != nil {
-			return err
-		}
-		row = store.Contact{Peer: from, State: string(admission.Admitted), Profile: c.Profile, Since: now}
-		return tx.SetContact(row)
+		})
 	}
-	err = n.store.Update(ctx, func(tx *store.Tx) error { return accept(tx, c.Source) })
+
+	err = acceptWith(c.Source)
 	if fault.CodeOf(err) != fault.InvalidAuthorization {
 		return row, n.peers.NoteConflict(ctx, from, err, now)
 	}
-	found, lookupErr := n.Lookup(ctx, from, now)
+
+	current, lookupErr := n.Lookup(ctx, from, now)
 	if lookupErr != nil {
-		if source, unread := descriptor.DecodeStored(c.Source.Canonical()); unread == nil && source.ExpiresAt <= now {
-			err = fmt.Errorf("the request is still held, but the requester's public keys have expired and the lookup of current ones failed: %w", lookupErr)
+		source, decodeErr := descriptor.DecodeStored(c.Source.Canonical())
+		sourceExpired := decodeErr == nil && source.ExpiresAt <= now
+		if !sourceExpired {
+			return row, err
 		}
+		return row, fmt.Errorf("the request is still held, but the requester's public keys have expired "+
+			"and the lookup of current ones failed: %w", lookupErr)
+	}
+
+	err = acceptWith(current.Agent.Value())
+	return row, err
+}
+
+// recordAcceptedRequest admits a requester whose descriptor is source, and returns its contact row.
+func (n *Node) recordAcceptedRequest(
+	tx *store.Tx, from, profileID string, source wire.Value, permit *admission.Permit, now int64,
+) (store.Contact, error) {
+	row, _, err := tx.Contact(from, now)
+	if err != nil {
 		return row, err
 	}
-	err = n.store.Update(ctx, func(tx *store.Tx) error { return accept(tx, found.Agent.Value()) })
-	return row, err
+	if row.State == string(admission.Blocked) {
+		return row, fault.New(fault.NotPermitted, "%s is blocked", from)
+	}
+
+	if err := n.admit(tx, from, source, permit, now); err != nil {
+		return row, err
+	}
+	if err := n.chooseRequester(tx, from, now); err != nil {
+		return row, err
+	}
+	if err := decideLinks(tx, from, PairingAnswering); err != nil {
+		return row, err
+	}
+	if err := note(tx, audit.ContactRequestAccepted, from, now); err != nil {
+		return row, err
+	}
+
+	if row.State != string(admission.Admitted) {
+		if err := note(tx, audit.ContactAdmitted, from, now); err != nil {
+			return row, err
+		}
+		row = store.Contact{Peer: from, State: string(admission.Admitted), Profile: profileID, Since: now}
+	}
+	return row, tx.SetContact(row)
 }
 
 // RejectRequest declines a held contact request and makes one attempt to reply. A
@@ -361,16 +474,20 @@ func (n *Node) RejectRequest(ctx context.Context, from string, now int64) error 
 // RejectRequestWithReason is [Node.RejectRequest] with a note in the reply.
 func (n *Node) RejectRequestWithReason(ctx context.Context, from, reason string, now int64) error {
 	if len(reason) > wire.MaxNoteBytes || !utf8.ValidString(reason) {
-		return fault.New(fault.InvalidArgument, "the reason must be UTF-8 text of at most %d bytes; it has %d", wire.MaxNoteBytes, len(reason))
+		return fault.New(fault.InvalidArgument,
+			"the reason must be UTF-8 text of at most %d bytes; it has %d", wire.MaxNoteBytes, len(reason))
 	}
-	c, permit, err := n.openRequest(ctx, from, now)
+
+	request, permit, err := n.openRequest(ctx, from, now)
 	if err != nil {
 		return err
 	}
+
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
 		if err := n.passNote(tx, from, reason, now); err != nil {
 			return err
 		}
+
 		if err := decideLinks(tx, from, PairingDeclined); err != nil {
 			return err
 		}
@@ -382,29 +499,40 @@ func (n *Node) RejectRequestWithReason(ctx context.Context, from, reason string,
 	if err != nil {
 		return n.noteDenial(ctx, from, err, now)
 	}
-	return noReply(n.sendRejection(ctx, from, reason, c, permit, now))
+
+	err = n.sendRejection(ctx, from, reason, request, permit, now)
+	return noReply(err)
 }
 
-func (n *Node) sendRejection(ctx context.Context, from, reason string, c *admission.Contact, permit *admission.Permit, now int64) error {
-	p, err := n.peers.View(ctx, from, now)
+// sendRejection replies to the request c. It uses the descriptor in c without pinning it.
+func (n *Node) sendRejection(
+	ctx context.Context, from, reason string, c *admission.Contact, permit *admission.Permit, now int64,
+) error {
+	peer, err := n.peers.View(ctx, from, now)
 	if err != nil {
 		return err
 	}
-	source, err := n.peers.VerifySource(from, c.Source, p.Pin, now)
+
+	source, err := n.peers.VerifySource(from, c.Source, peer.Pin, now)
 	if err != nil {
 		return err
 	}
-	p.Agent, p.Pin = source, source.State()
-	return n.sendContact(ctx, contactPacket{to: p, permit: permit, kind: admission.Rejected, profile: c.Profile, note: reason}, now)
+	peer.Agent = source
+	peer.Pin = source.State()
+
+	reply := contactPacket{to: peer, permit: permit, kind: admission.Rejected, profile: c.Profile, note: reason}
+	return n.sendContact(ctx, reply, now)
 }
 
+// admit pins a peer's descriptor, and verifies and stores its permit. The caller writes the contact row.
 func (n *Node) admit(tx *store.Tx, id string, source wire.Value, permit *admission.Permit, now int64) error {
-	a, err := n.peers.Adopt(tx, id, source, now)
+	adopted, err := n.peers.Adopt(tx, id, source, now)
 	if err != nil {
 		return err
 	}
-	if err := permit.Verify(a.Pin, id, n.id.ACEID(), now); err != nil {
+
+	if err := permit.Verify(adopted.Pin, id, n.id.ACEID(), now); err != nil {
 		return err
 	}
-	return n.peers.HoldPermit(tx, id, a.Pin, permit, now)
+	return n.peers.HoldPermit(tx, id, adopted.Pin, permit, now)
 }

@@ -3,7 +3,6 @@ package delivery
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/admission"
@@ -27,15 +26,18 @@ func (n *Node) Revoke(ctx context.Context, id string, now int64) (abandoned int,
 	if err := n.checkOther(id); err != nil {
 		return 0, err
 	}
+
 	err = n.store.Update(ctx, func(tx *store.Tx) error {
-		r, err := n.revocation(tx, id, now)
+		revocation, err := n.revocation(tx, id, now)
 		if err != nil {
 			return err
 		}
-		if abandoned, err = endContact(tx, id, audit.ContactRevoked, ReasonRevoked, now); err != nil {
+
+		abandoned, err = endContact(tx, id, audit.ContactRevoked, ReasonRevoked, now)
+		if err != nil {
 			return err
 		}
-		return n.saveRevocation(tx, id, r, now)
+		return n.saveRevocation(tx, id, revocation, now)
 	})
 	return abandoned, err
 }
@@ -53,7 +55,7 @@ func (n *Node) saveRevocation(tx *store.Tx, id string, r store.Revocation, now i
 
 // revocation returns what to record when the contact with a peer is revoked at now.
 func (n *Node) revocation(tx *store.Tx, id string, now int64) (store.Revocation, error) {
-	r, before, err := tx.Revocation(id)
+	r, revokedBefore, err := tx.Revocation(id)
 	if err != nil {
 		return r, err
 	}
@@ -65,11 +67,16 @@ func (n *Node) revocation(tx *store.Tx, id string, now int64) (store.Revocation,
 	if err != nil {
 		return r, err
 	}
-	if !before && !hasIssued {
-		if err := checkForget(tx, id, now); err != nil && !errors.Is(err, fault.NotPermitted) { // a blocked peer can be revoked
+
+	if !revokedBefore && !hasIssued {
+		// There must be some other trace of a contact. A block counts as one.
+		err := checkForget(tx, id, now)
+		blocked := errors.Is(err, fault.NotPermitted)
+		if err != nil && !blocked {
 			return r, err
 		}
 	}
+
 	// A permit may be dated ahead of the clock (01#operational-signatures).
 	r.IssuedUntil = max(r.IssuedUntil, issued.IssuedAt, n.id.SigningTime(now))
 	r.Automatic = false
@@ -89,20 +96,24 @@ func endContact(tx *store.Tx, id string, event audit.Event, reason string, now i
 	if err := endPairings(tx, id); err != nil {
 		return 0, err
 	}
+
 	dropArriving := tx.DropArrivingFiles
-	if reason == ReasonRevokedByPeer { // a file that was offered before the notice arrives, like a text
+	if reason == ReasonRevokedByPeer {
+		// A file that the peer offered before its notice is still delivered, as a text would be.
 		dropArriving = tx.Uploads().DropUnlessDownloading
 	}
-	steps := []func(string) error{dropArriving, tx.DropExpiredFiles, tx.DeleteRequest, tx.DropHeldPrekey}
+	removals := []func(peer string) error{dropArriving, tx.DropExpiredFiles, tx.DeleteRequest, tx.DropHeldPrekey}
 	if row.State != string(admission.Blocked) {
-		steps = append(steps, tx.DeleteContact)
+		removals = append(removals, tx.DeleteContact)
 	}
-	for _, remove := range steps {
+	for _, remove := range removals {
 		if err := remove(id); err != nil {
 			return 0, err
 		}
 	}
-	if abandoned, err = abandonFor(tx, id, reason, now); err != nil {
+
+	abandoned, err = abandonFor(tx, id, reason, now)
+	if err != nil {
 		return 0, err
 	}
 	return abandoned, tx.AddAudit(store.Audit{At: now, Event: event, Peer: id, Count: int64(abandoned)})
@@ -110,20 +121,22 @@ func endContact(tx *store.Tx, id string, event audit.Event, reason string, now i
 
 // abandonFor abandons the queued and held messages to a peer, with a reason.
 func abandonFor(tx *store.Tx, id, reason string, now int64) (abandoned int, err error) {
-	pending, err := tx.OutboxPending(math.MaxInt64)
+	entries, err := unsettledEntriesTo(tx, id)
 	if err != nil {
 		return 0, err
 	}
-	held, err := tx.OutboxHeld(math.MaxInt64)
-	if err != nil {
-		return 0, err
-	}
-	for _, e := range slices.Concat(pending, held) {
-		if e.Peer != id || AsOf(e, now).State != e.State { // an overdue entry has already expired
+
+	for _, entry := range entries {
+		alreadyOverdue := AsOf(entry, now).State != entry.State
+		if alreadyOverdue {
 			continue
 		}
-		e.State, e.SettledAt, e.Abandoned, e.Reason = store.Expired, now, true, reason
-		if err := tx.SaveOutbox(e); err != nil {
+
+		entry.State = store.Expired
+		entry.SettledAt = now
+		entry.Abandoned = true
+		entry.Reason = reason
+		if err := tx.SaveOutbox(entry); err != nil {
 			return 0, err
 		}
 		abandoned++
@@ -136,32 +149,45 @@ func abandonFor(tx *store.Tx, id, reason string, now int64) (abandoned int, err 
 // notified before, is blocked, has issued no valid permit or does not list the
 // profile. The notice bypasses the outbox, because the receipt of a stranger is
 // dropped. After an error it can be sent again. Codes: those of lookups and relays.
-func (n *Node) NotifyRevoked(ctx context.Context, id string, notice *profile.Manifest, now int64) (sent bool, err error) {
-	var r store.Revocation
-	var p peers.Peer
+func (n *Node) NotifyRevoked(
+	ctx context.Context, id string, notice *profile.Manifest, now int64,
+) (sent bool, err error) {
+	var revocation store.Revocation
+	var peer peers.Peer
 	err = n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if r, _, err = tx.Revocation(id); err == nil {
-			p, err = n.peers.Load(tx, id, now)
+		revocation, _, err = tx.Revocation(id)
+		if err != nil {
+			return err
 		}
+		peer, err = n.peers.Load(tx, id, now)
 		return err
 	})
-	if err != nil || len(r.Permit) == 0 || p.State() != admission.Stranger {
+	if err != nil {
 		return false, err
 	}
-	permit, err := peers.DecodePermit(r.Permit)
+	if len(revocation.Permit) == 0 || peer.State() != admission.Stranger {
+		return false, nil
+	}
+
+	permit, err := peers.DecodePermit(revocation.Permit)
 	if err != nil {
 		return false, fault.Wrapf(fault.StorageFailed, err, "permit of %s", id)
 	}
-	if p, err = n.peers.Refresh(ctx, p, now); err != nil {
+	peer, err = n.peers.Refresh(ctx, peer, now)
+	if err != nil {
 		return false, err
 	}
-	listed := slices.Contains(p.Agent.Profiles, descriptor.Profile{ID: notice.ID, Digest: notice.Digest})
-	if sent = listed && permit.Verify(p.Pin, id, n.id.ACEID(), now) == nil; sent {
-		if err := n.postNotice(ctx, p, permit, notice.Messages[0], now); err != nil {
+
+	listsProfile := slices.Contains(peer.Agent.Profiles, descriptor.Profile{ID: notice.ID, Digest: notice.Digest})
+	canNotify := listsProfile && permit.Verify(peer.Pin, id, n.id.ACEID(), now) == nil
+	if canNotify {
+		if err := n.postNotice(ctx, peer, permit, notice.Messages[0], now); err != nil {
 			return false, err
 		}
 	}
-	return sent, n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error {
+
+	// The permit was kept only for the notice. Deleting it prevents a second one.
+	err = n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error {
 		latest, _, err := tx.Revocation(id)
 		if err != nil {
 			return err
@@ -169,9 +195,12 @@ func (n *Node) NotifyRevoked(ctx context.Context, id string, notice *profile.Man
 		latest.Permit = nil
 		return tx.SetRevocation(id, latest)
 	})
+	return canNotify, err
 }
 
-func (n *Node) postNotice(ctx context.Context, p peers.Peer, permit *admission.Permit, m *profile.Message, now int64) error {
+func (n *Node) postNotice(
+	ctx context.Context, p peers.Peer, permit *admission.Permit, m *profile.Message, now int64,
+) error {
 	content := packet.Content{Type: m.Type, SchemaDigest: m.Digest, Body: wire.NewObject()}
 	return n.postCore(ctx, p, p.Agent.Relays, content, permit, now)
 }
