@@ -24,6 +24,17 @@ func (e *Endpoint) ClockOffset() (seconds int64, known bool) {
 	return 0, false
 }
 
+// DeadlineClock returns the time with which to compare the deadline or the age of a received
+// message, in Unix seconds. It is the endpoint's clock, corrected by the home relay's.
+func (e *Endpoint) DeadlineClock() int64 { return e.config.Clock() + e.deadlineOffset() }
+
+// deadlineOffset limits the correction to 300 seconds either way, so that a relay cannot revive
+// an expired message.
+func (e *Endpoint) deadlineOffset() int64 {
+	offset, _ := e.ClockOffset()
+	return max(offset, -maxClockOffset)
+}
+
 func (e *Endpoint) noteRelayDate(date time.Time, took time.Duration, refusal error) {
 	now, err := e.now()
 	if err != nil || took > maxDateDelay {

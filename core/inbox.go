@@ -30,6 +30,12 @@ type Message struct {
 	PostID       string // the ID that all members have for the post, or ""
 	// Writer is the own token, agent or handler that wrote a message for an own agent.
 	Writer store.Writer
+	// WrittenAt is when the sender claims to have written the message. SentAt is the time of the
+	// attempt that arrived, which can be days later. See Config.MessageTimes.
+	WrittenAt int64
+	// ValidUntil is the sender's deadline, or 0. Do not act on the message once
+	// [Endpoint.DeadlineClock] has reached it.
+	ValidUntil int64
 }
 
 // InboxFilter selects received messages. A zero field matches every message.
@@ -93,6 +99,7 @@ func messageOf(s store.Message, name string) (Message, error) {
 	m := Message{
 		MessageID: s.MessageID, From: s.Peer, PeerName: name, Type: s.Type, ThreadID: s.ThreadID,
 		SentAt: s.SentAt, ReceivedAt: s.ReceivedAt, Handled: s.Handled, Damaged: s.Damaged != nil,
+		WrittenAt: s.TimeOfWriting(), ValidUntil: s.ValidUntil,
 	}
 	if m.Damaged {
 		return m, nil

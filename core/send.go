@@ -79,6 +79,10 @@ type Outgoing struct {
 	// Copies has the entry for each member, without its body, if this entry is a post. To is
 	// then "room/" and the room's ID. See [Endpoint.OutgoingPost].
 	Copies []Outgoing
+
+	WrittenAt  int64 // when it was enqueued; an approval does not change it
+	ValidUntil int64 // the deadline from OutMessage.ValidFor, or 0
+	Enforced   bool  // the recipient could enforce ValidUntil when the message was queued
 }
 
 // Enqueue validates a message and stores it durably in the outbox
@@ -410,6 +414,7 @@ func statusOf(entry store.OutboxEntry, name string) Outgoing {
 		RequestID: entry.RequestID, State: stateOf(entry), Reason: entry.Reason, Attempts: entry.Attempts, Relay: entry.Relay,
 		HeldAt: entry.HeldAt, HeldUntil: entry.HeldUntil, QueuedAt: entry.CreatedAt, ExpiresAt: delivery.ExpiresAt(entry), SettledAt: entry.SettledAt,
 		RemoteCode: entry.RemoteCode, LastError: entry.LastError, Damaged: entry.Damaged != nil, Restored: entry.Restored, Secret: entry.Secret,
+		WrittenAt: entry.TimeOfWriting(), ValidUntil: entry.ValidUntil, Enforced: entry.Enforced,
 	}
 	if entry.State == store.Pending && entry.NextAttemptAt != store.Parked {
 		out.NextAttemptAt = entry.NextAttemptAt

@@ -13,24 +13,28 @@ import (
 // featureMessage returns a received message as the features see it.
 func featureMessage(m store.Message, body wire.Value) feature.Message {
 	return feature.Message{
-		ID:       m.MessageID,
-		Peer:     m.Peer,
-		Type:     m.Type,
-		ThreadID: m.ThreadID,
-		Body:     body,
-		SentAt:   m.SentAt,
+		ID:         m.MessageID,
+		Peer:       m.Peer,
+		Type:       m.Type,
+		ThreadID:   m.ThreadID,
+		Body:       body,
+		SentAt:     m.SentAt,
+		WrittenAt:  m.TimeOfWriting(),
+		ValidUntil: m.ValidUntil,
 	}
 }
 
 // featureEntry returns an outbox entry as the features see it.
 func featureEntry(e store.OutboxEntry, body wire.Value) feature.Message {
 	return feature.Message{
-		ID:       e.MessageID,
-		Peer:     e.Peer,
-		Type:     e.Type,
-		ThreadID: e.ThreadID,
-		Body:     body,
-		SentAt:   e.CreatedAt,
+		ID:         e.MessageID,
+		Peer:       e.Peer,
+		Type:       e.Type,
+		ThreadID:   e.ThreadID,
+		Body:       body,
+		SentAt:     e.CreatedAt,
+		WrittenAt:  e.TimeOfWriting(),
+		ValidUntil: e.ValidUntil,
 	}
 }
 

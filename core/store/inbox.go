@@ -16,12 +16,17 @@ type Message struct {
 	HandledAt  int64 // when it was marked, or 0 if it is unhandled or the time is unknown
 	HandledRun int   // the handler attempt that was running when it was marked, or 0
 	Damaged    error // wraps [ErrDamaged] if the body cannot be decrypted
+
+	WrittenAt  int64 // as the message states it, or 0; see [Message.TimeOfWriting]
+	ValidUntil int64 // the message is expired from this time on; 0 means never
 }
 
-const messageColumns = "message_id, peer, type, thread_id, sealed, sent_at, received_at, handled, handled_at, handled_run"
+const messageColumns = `message_id, peer, type, thread_id, sealed, sent_at, received_at,
+	handled, handled_at, handled_run, written_at, valid_until`
 
 func (m *Message) fields() []any {
-	return []any{&m.MessageID, &m.Peer, &m.Type, &m.ThreadID, &m.Body, &m.SentAt, &m.ReceivedAt, &m.Handled, &m.HandledAt, &m.HandledRun}
+	return []any{&m.MessageID, &m.Peer, &m.Type, &m.ThreadID, &m.Body, &m.SentAt, &m.ReceivedAt,
+		&m.Handled, &m.HandledAt, &m.HandledRun, &m.WrittenAt, &m.ValidUntil}
 }
 
 func (tx *Tx) scanMessage(r scanner) (m Message, err error) {
@@ -40,8 +45,9 @@ const countUnhandled = "SELECT " + lastNumber + " - value FROM counter WHERE nam
 // AddMessage stores a delivered message, unless one with the same peer and
 // message ID exists.
 func (tx *Tx) AddMessage(m Message) error {
-	added, err := tx.exec("INSERT INTO message (seq, "+messageColumns+") VALUES (1 + "+lastNumber+", ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
-		m.MessageID, m.Peer, m.Type, m.ThreadID, tx.sealBody(messageTable, m.Peer, m.MessageID, m.Body), m.SentAt, m.ReceivedAt, m.Handled, m.HandledAt, m.HandledRun)
+	added, err := tx.exec("INSERT INTO message (seq, "+messageColumns+") VALUES (1 + "+lastNumber+", ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
+		m.MessageID, m.Peer, m.Type, m.ThreadID, tx.sealBody(messageTable, m.Peer, m.MessageID, m.Body),
+		m.SentAt, m.ReceivedAt, m.Handled, m.HandledAt, m.HandledRun, m.WrittenAt, m.ValidUntil)
 	if err != nil || added == 0 {
 		return err
 	}

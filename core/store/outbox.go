@@ -38,13 +38,16 @@ type OutboxEntry struct {
 	Restored       bool   // a backup stopped it, and its owner has neither retried nor abandoned it since
 	Control        bool   // a bundled feature queued it for its own purposes; it is not the owner's mail
 	Damaged        error  // wraps [ErrDamaged] if the content cannot be decrypted
+
+	ValidUntil int64 // from this time on, the recipient must not act on it; 0 means never
+	Enforced   bool  // the recipient could enforce ValidUntil when the message was queued
 }
 
 const (
 	// outboxHead are the columns of an entry without its content.
 	outboxHead = `message_id, peer, type, thread_id, request_id, created_at, state, attempts, first_attempt_at,
 	next_attempt_at, claimed_until, prekey, prekey_is_peer, relay, settled_at, abandoned, remote_code, last_error,
-	held_at, held_until, reason, deadline, restored, control, secret`
+	held_at, held_until, reason, deadline, restored, control, secret, valid_until, enforced`
 	// outboxColumns adds whether the content is the text of a post, and the content.
 	outboxColumns = outboxHead + `, length(sealed) = 0,
 	iif(length(sealed) > 0, sealed, coalesce((SELECT p.sealed FROM ` + postOfCopy + ` WHERE c.message_id = outbox.message_id), x''))`
@@ -71,7 +74,7 @@ const (
 func (e *OutboxEntry) fields() []any {
 	return []any{&e.MessageID, &e.Peer, &e.Type, &e.ThreadID, &e.RequestID, &e.CreatedAt, &e.State, &e.Attempts, &e.FirstAttemptAt,
 		&e.NextAttemptAt, &e.ClaimedUntil, &e.Prekey, &e.PrekeyIsPeer, &e.Relay, &e.SettledAt, &e.Abandoned, &e.RemoteCode, &e.LastError,
-		&e.HeldAt, &e.HeldUntil, &e.Reason, &e.Deadline, &e.Restored, &e.Control, &e.Secret}
+		&e.HeldAt, &e.HeldUntil, &e.Reason, &e.Deadline, &e.Restored, &e.Control, &e.Secret, &e.ValidUntil, &e.Enforced}
 }
 
 func (tx *Tx) scanOutbox(r scanner) (e OutboxEntry, err error) {
@@ -100,10 +103,11 @@ func (tx *Tx) openContent(e *OutboxEntry, ofPost bool) {
 
 // AddOutbox stores a new entry.
 func (tx *Tx) AddOutbox(e OutboxEntry) error {
-	err := tx.run("INSERT INTO outbox ("+outboxHead+", sealed) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+	err := tx.run("INSERT INTO outbox ("+outboxHead+", sealed) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
 		e.MessageID, e.Peer, e.Type, e.ThreadID, e.RequestID, e.CreatedAt, e.State, e.Attempts, e.FirstAttemptAt,
 		e.NextAttemptAt, e.ClaimedUntil, e.Prekey, e.PrekeyIsPeer, e.Relay, e.SettledAt, e.Abandoned, e.RemoteCode, e.LastError,
-		e.HeldAt, e.HeldUntil, e.Reason, e.Deadline, e.Restored, e.Control, e.Secret, tx.sealBody(outboxTable, e.Peer, e.MessageID, e.Content))
+		e.HeldAt, e.HeldUntil, e.Reason, e.Deadline, e.Restored, e.Control, e.Secret, e.ValidUntil, e.Enforced,
+		tx.sealBody(outboxTable, e.Peer, e.MessageID, e.Content))
 	if err != nil {
 		return err
 	}

@@ -9,10 +9,11 @@ type Withheld struct {
 	Message
 }
 
-const withheldColumns = "number, message_id, peer, type, thread_id, sealed, sent_at, received_at"
+const withheldColumns = "number, message_id, peer, type, thread_id, sealed, sent_at, received_at, written_at, valid_until"
 
 func (w *Withheld) fields() []any {
-	return []any{&w.Number, &w.MessageID, &w.Peer, &w.Type, &w.ThreadID, &w.Body, &w.SentAt, &w.ReceivedAt}
+	return []any{&w.Number, &w.MessageID, &w.Peer, &w.Type, &w.ThreadID, &w.Body, &w.SentAt, &w.ReceivedAt,
+		&w.WrittenAt, &w.ValidUntil}
 }
 
 func (tx *Tx) scanWithheld(r scanner) (w Withheld, err error) {
@@ -36,8 +37,9 @@ func (tx *Tx) AddWithheld(m Message) (gone *Withheld, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = tx.run("INSERT INTO withheld ("+withheldColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
-		n, m.MessageID, m.Peer, m.Type, m.ThreadID, tx.sealBody(withheldTable, m.Peer, m.MessageID, m.Body), m.SentAt, m.ReceivedAt)
+	err = tx.run("INSERT INTO withheld ("+withheldColumns+") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
+		n, m.MessageID, m.Peer, m.Type, m.ThreadID, tx.sealBody(withheldTable, m.Peer, m.MessageID, m.Body),
+		m.SentAt, m.ReceivedAt, m.WrittenAt, m.ValidUntil)
 	if err != nil || n <= maxWithheld {
 		return nil, err
 	}

@@ -126,6 +126,9 @@ type Message struct {
 	Body     wire.Value
 	SentAt   int64  // by the sender's clock; [Tx.Queue] ignores it
 	Sender   string // for Hooks.Queued: the policy.Sender that wrote it
+	// WrittenAt is the time of writing, and ValidUntil the sender's deadline or 0. [Tx.Queue]
+	// ignores both.
+	WrittenAt, ValidUntil int64
 	// Withholds is set for Hooks.Control. It reports whether the owner's policy would quarantine
 	// another message, so that a control message cannot carry content past the policy.
 	Withholds func(Message) (bool, error)

@@ -146,6 +146,8 @@ func (m *Message) readReceived(tx *store.Tx, row store.Mail) error {
 	m.MessageID, m.State, m.SentAt, m.Handled = stored.MessageID, core.StateReceived, stored.SentAt, stored.Handled
 	m.Peer.ID, m.ThreadID = stored.Peer, stored.ThreadID
 	m.Arrival = Arrival(row.Arrival())
+	m.WrittenAt = stored.TimeOfWriting()
+	m.ValidUntil = stored.ValidUntil
 	body, malformed := wire.Parse(stored.Body, wire.MaxJSONDepth)
 	m.Body, m.Damaged = body, stored.Damaged != nil || malformed != nil
 	return nil
@@ -159,6 +161,8 @@ func (m *Message) readOutgoing(tx *store.Tx, row store.Mail, now int64) error {
 	entry = delivery.AsOf(entry, now)
 	m.MessageID, m.State, m.SettledAt = entry.MessageID, core.OutgoingState(entry), entry.SettledAt
 	m.ThreadID, m.RemoteCode, m.LastError, m.Reason = entry.ThreadID, entry.RemoteCode, entry.LastError, entry.Reason
+	m.WrittenAt = entry.TimeOfWriting()
+	m.ValidUntil = entry.ValidUntil
 	content, malformed := wire.Parse(entry.Content, wire.MaxJSONDepth)
 	m.Body, _ = content.Get("body")
 	m.Damaged = entry.Damaged != nil || malformed != nil

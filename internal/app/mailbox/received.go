@@ -11,6 +11,7 @@ func (m Message) Received() core.Message {
 		MessageID: m.MessageID, From: m.Peer.ID, PeerName: m.Peer.Petname, Type: m.Type, ThreadID: m.ThreadID, InReplyTo: m.InReplyTo,
 		Body: m.Body, SentAt: m.SentAt, ReceivedAt: m.At, Handled: m.Handled, Damaged: m.Damaged,
 		FromAgent: m.FromAgent, Writer: m.Writer, RoomID: m.Room.ID, Room: m.Room.Name, PostID: m.PostID,
+		WrittenAt: m.WrittenAt, ValidUntil: m.ValidUntil,
 	}
 }
 

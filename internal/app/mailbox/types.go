@@ -75,6 +75,9 @@ type Message struct {
 	// Writer is the own token, agent or handler that wrote the message, in either direction.
 	Writer store.Writer
 
+	WrittenAt  int64 // the time of writing, which is the sender's claim; never later than At
+	ValidUntil int64 // the sender's deadline, or 0
+
 	// Received messages only.
 	Arrival      Arrival
 	FromAgent    string // the own agent that wrote it, or ""

@@ -40,7 +40,8 @@ func (r Service) SearchShared(ctx context.Context, f mailbox.Filter) (hits []Sha
 		m := mailbox.Message{
 			MessageID: ref.Ref, PostID: ref.Ref, Peer: mailbox.Peer{ID: p.Sharer}, Room: mailbox.Room{ID: in.ID, Name: in.Name},
 			Type: profile.TextType, InReplyTo: p.Answers, Body: profile.TextBody(p.Text), Damaged: p.Damaged,
-			At: ref.ReceivedAt, SentAt: p.WrittenAt, State: StateShared, Folder: mailbox.Inbox, Handled: true,
+			At: ref.ReceivedAt, SentAt: p.WrittenAt, WrittenAt: p.WrittenAt,
+			State: StateShared, Folder: mailbox.Inbox, Handled: true,
 		}
 		asStated := m
 		asStated.Peer.ID = p.Author

@@ -94,7 +94,17 @@ func (r *Registry) deliverHeld(tx *feature.Tx, m feature.Message) error {
 
 // storeOwn puts a local message into the inbox, with the recipient and the author that to has.
 func storeOwn(tx *feature.Tx, m feature.Message, to route, by store.Writer) error {
-	err := tx.Store.AddMessage(store.Message{MessageID: m.ID, Peer: m.Peer, Type: m.Type, ThreadID: m.ThreadID, Body: m.Body.Canonical(), SentAt: tx.Now, ReceivedAt: tx.Now})
+	err := tx.Store.AddMessage(store.Message{
+		MessageID:  m.ID,
+		Peer:       m.Peer,
+		Type:       m.Type,
+		ThreadID:   m.ThreadID,
+		Body:       m.Body.Canonical(),
+		SentAt:     tx.Now,
+		ReceivedAt: tx.Now,
+		WrittenAt:  m.WrittenAt,
+		ValidUntil: m.ValidUntil,
+	})
 	if err != nil {
 		return err
 	}
