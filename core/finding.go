@@ -33,7 +33,11 @@ const (
 // Warns reports whether the finding belongs in a short summary: a warning, a problem, or
 // a notice that explains missing messages.
 func (f Finding) Warns() bool {
-	return f.Severity == SeverityWarning || f.Severity == SeverityProblem || f.Code == "withdrawn" || f.Code == "former_relay" || f.Code == "token"
+	switch f.Code {
+	case "withdrawn", "former_relay", "token", "messages_undelivered":
+		return true
+	}
+	return f.Severity == SeverityWarning || f.Severity == SeverityProblem
 }
 
 // Text returns the message and the remedies as one line. ace is how a command line starts,

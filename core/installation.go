@@ -18,7 +18,7 @@ const installationSeconds = 60
 func (e *Endpoint) findOtherInstallation(ctx context.Context) {
 	ctx, cancel := progress.WithTimeout(ctx, afterPullTimeout)
 	defer cancel()
-	_ = e.presence.FindOtherInstallation(ctx, e.config.Clock())
+	_, _ = e.presence.FindOtherInstallation(ctx, e.config.Clock())
 }
 
 // noteFetched makes a listener search for another installation. It searches in the background.

@@ -27,6 +27,8 @@ type Mesh struct {
 	// ConfirmsClock reports whether another device has accepted the local clock.
 	// If so, overdue messages expire even though the home relay is unreachable.
 	ConfirmsClock func() bool
+	// Neighbours returns the ACE IDs of the linked nodes. Only explanations use it.
+	Neighbours func(context.Context) []string
 }
 
 // OfferQueued gives a mesh the packets that it missed, for example because it started

@@ -85,7 +85,8 @@ func (e *Endpoint) diagnosed() diagnosis.Endpoint {
 	return diagnosis.Endpoint{
 		Identity: e.config.Identity, Store: e.store, Presence: e.presence, Node: e.node, Client: e.client,
 		Profiles: e.profiles, Features: e.features, Relay: e.config.Relay, MeshOnly: e.meshOnly(),
-		RelayKeys: e.config.Network.RelayKeys,
+		RelayKeys:      e.config.Network.RelayKeys,
+		ListNeighbours: e.config.Mesh.Neighbours,
 	}
 }
 

@@ -21,6 +21,8 @@ type Why struct {
 	Receive     []Reason
 	// Out and In are for ace's own front ends: the decisions about the contact, with their advice.
 	Out, In access.Decision
+	// Cause is for ace's own front ends too. It says why messages do not reach the peer.
+	Cause access.Cause
 }
 
 // Reason is one fact that affects delivery. Code determines which other fields
@@ -58,7 +60,7 @@ const (
 	WhyPermitMissing     = ReasonCode(diagnosis.PermitMissing)     // no permit from the peer is stored
 	WhyPermitEnded       = ReasonCode(diagnosis.PermitEnded)       // the peer's permit expired at At
 	WhyPermitAhead       = ReasonCode(diagnosis.PermitAhead)       // the peer's permit is dated At, in the future
-	WhyPermitVoid        = ReasonCode(diagnosis.PermitVoid)        // the permit's issuer has replaced its signing key
+	WhyPermitVoid        = ReasonCode(diagnosis.PermitVoid)        // the signing key of the permit's issuer was replaced, or has expired
 	WhyReceiptsDropped   = ReasonCode(diagnosis.ReceiptsDropped)   // the peer is not a contact, so its receipts are dropped
 	WhyRequestSent       = ReasonCode(diagnosis.RequestSent)       // a contact request is pending until At
 	WhyRequestUnsent     = ReasonCode(diagnosis.RequestUnsent)     // no relay accepted the contact request
@@ -80,6 +82,7 @@ const (
 	WhyOpenToRequests    = ReasonCode(diagnosis.OpenToRequests)    // the peer is a stranger and may request contact
 	WhyClosedToStrangers = ReasonCode(diagnosis.ClosedToStrangers) // the peer is a stranger and may not request contact
 	WhyRelayState        = ReasonCode(diagnosis.RelayState)        // Relay, of the receiving side, is in the state Detail; see [RelayStatus.State]
+	WhyNeighbours        = ReasonCode(diagnosis.Neighbours)        // both directions: Count mesh neighbours may forward what no relay takes
 	WhyFilesRefused      = ReasonCode(diagnosis.FilesRefused)      // files were refused for a limit that still applies
 	WhyBodyLimit         = ReasonCode(diagnosis.BodyLimit)         // a proxy at Relay refuses the parts of files as too large
 	WhyPolicyAsks        = ReasonCode(diagnosis.PolicyAsks)        // Rule requires approval to send Types
@@ -116,10 +119,13 @@ func (e *Endpoint) Why(ctx context.Context, aceID string, o WhyOptions) (Why, er
 	if err != nil {
 		return Why{}, err
 	}
+
+	isRefused := y.Cause.Allows(access.PeerUnpublished, access.BlockedByPeer, access.OwnSuspended)
 	return Why{
-		ACEID: aceID, Name: y.Name, State: string(y.State), Out: y.Out, In: y.In,
-		CanSend: y.Out.Passes && diagnosis.Passes(y.Send), CanReceive: y.In.Passes && diagnosis.Passes(y.Receive),
-		Send: publicReasons(y.Send), Receive: publicReasons(y.Receive),
+		ACEID: aceID, Name: y.Name, State: string(y.State), Out: y.Out, In: y.In, Cause: y.Cause,
+		CanSend:    y.Out.Passes && diagnosis.Passes(y.Send) && !isRefused,
+		CanReceive: y.In.Passes && diagnosis.Passes(y.Receive),
+		Send:       publicReasons(y.Send), Receive: publicReasons(y.Receive),
 	}, nil
 }
 

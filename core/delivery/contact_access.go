@@ -47,12 +47,14 @@ func (n *Node) accessFacts(
 	tx *store.Tx, p peers.Peer, stage access.Stage, m feature.Message, now int64,
 ) (access.Facts, *admission.Permit, error) {
 	facts := access.Facts{
-		Stage:     stage,
-		Peer:      p.ID,
-		State:     p.State(),
-		KeyEnded:  !n.id.State().Usable(now),
-		Held:      access.PermitValid,
-		Described: p.Agent != nil,
+		Stage:        stage,
+		Peer:         p.ID,
+		State:        p.State(),
+		KeyEnded:     !n.id.State().Usable(now),
+		Held:         access.PermitValid,
+		Described:    p.Agent != nil,
+		Usable:       p.Usable(now),
+		PeerKeyEnded: p.Pin != nil && !p.Pin.Usable(now),
 	}
 	permit, err := n.peers.HeldPermit(tx, p, now)
 	if err != nil {

@@ -25,10 +25,11 @@ type attempt struct {
 	recipient
 	route.Parcel
 
-	prekey  string            // ID of the prekey that the packet is encrypted to, or ""
-	issued  *admission.Permit // new permit in the content, recorded as issued once it is on its way
-	reason  string            // local reason for the failure, or ""
-	stopped bool              // cancelled before the post completed, so the attempt does not count
+	prekey  string                 // ID of the prekey that the packet is encrypted to, or ""
+	issued  *admission.Permit      // new permit in the content, recorded as issued once it is on its way
+	reason  string                 // local reason for the failure, or ""
+	stopped bool                   // cancelled before the post completed, so the attempt does not count
+	notes   map[string]access.Note // about the failures, by relay
 	result  *Attempted
 }
 

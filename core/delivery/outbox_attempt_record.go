@@ -126,7 +126,9 @@ func (a *attempt) addToHistory(tx *store.Tx, entry store.OutboxEntry) error {
 
 	var failures []store.RelayFailure
 	for _, failure := range a.Failures {
-		failures = append(failures, storedFailure(failure.Relay, failure.Err))
+		stored := storedFailure(failure.Relay, failure.Err)
+		stored.Note = string(a.notes[failure.Relay])
+		failures = append(failures, stored)
 	}
 	return tx.SetRelayFailures(entry.MessageID, a.number, failures)
 }
@@ -165,6 +167,7 @@ func storedFailure(relay string, err error) store.RelayFailure {
 	}
 
 	stored.Status = failure.Status
+	stored.RetryAfter = min(failure.RetryAfter, wire.OfflineWindowSeconds)
 	if isCode(failure.Remote) {
 		stored.RemoteCode = failure.Remote
 	}

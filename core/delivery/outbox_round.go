@@ -381,6 +381,7 @@ func (r *round) post(ctx context.Context, sealed []*attempt) {
 
 	relays := sealed[0].peer.Agent.Relays // the peers of a round have the same relays
 	r.n.router.Post(ctx, route.Route{Relays: relays, Link: route.LinkUntilSilent}, parcels...)
+	r.n.noteFailures(ctx, sealed)
 
 	// The local clock is to blame only if the home relay refuses it too.
 	for _, a := range sealed {

@@ -15,7 +15,7 @@ var (
 	// ErrCodeRefused comes with not_permitted from [Client.Register].
 	ErrCodeRefused = errors.New("the registration code is used, expired or unknown")
 	// ErrBanned comes with relay_unavailable.
-	ErrBanned = errors.New("the relay's operator has banned your network")
+	ErrBanned = relayerr.ErrBanned
 )
 
 // ErrRelayFull comes with relay_unavailable while the relay has no room for new data.

@@ -57,6 +57,8 @@ type RelayFailure struct {
 	Status     int    `json:"status"`
 	Code       string `json:"code"`
 	RemoteCode string `json:"remoteCode"`
+	RetryAfter int64  `json:"retryAfter,omitempty"` // in seconds
+	Note       string `json:"note,omitempty"`       // what is known beyond the codes
 }
 
 // SetRelayFailures adds the failure of each relay to a recorded attempt.

@@ -56,8 +56,9 @@ var reads = map[string]struct {
 	"OutboxListed":    {"the owner lists them", []string{"core/post.go"}},
 	"Messages":        {"the owner lists them, the newest first", []string{"core/inbox.go"}},
 	"FirstMessage":    {"a caller waits for it; an index covers the unhandled messages", []string{"core/inbox.go"}},
-	"RelayFailures":   {"the owner asks for a diagnosis; it reads only pending messages", []string{"core/internal/diagnosis/peer.go", "core/internal/diagnosis/refusals.go"}},
-	"FailingPeers":    {"likewise", []string{"core/internal/diagnosis/refusals.go"}},
+	"RelayFailures":   {"kept for released programs", nil},
+	"FailingPeers":    {"a front end explains delays; it reads only pending messages", []string{"core/internal/diagnosis/delays.go", "core/internal/diagnosis/observe.go"}},
+	"LastFailed":      {"likewise", []string{"core/internal/diagnosis/observe.go"}},
 	"MailThreads":     {"the owner filters by thread", nil},
 
 	"PeersWithHandlePrefix": {"the owner types a handle without its host", nil},

@@ -3,4 +3,7 @@ package app
 import "github.com/ace-toolkit/ace/internal/app/mailbox"
 
 // Mailbox returns the mailbox of the current endpoint. It is valid as long as that is.
-func (s *Session) Mailbox() *mailbox.Mailbox { return mailbox.New(s.Endpoint().Store(), s.Now) }
+func (s *Session) Mailbox() *mailbox.Mailbox {
+	endpoint := s.Endpoint()
+	return mailbox.New(endpoint.Store(), s.Now).WithCauses(endpoint.CauseIn)
+}

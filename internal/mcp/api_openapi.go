@@ -162,7 +162,7 @@ func resultSchemas() object {
 		warnings = "agentWarning?:string keyWarning?:string writtenBy?:object"
 		outgoing = names + "messageId:string to:string type:string threadId:string? inReplyTo:string? status:string state:string attempts:integer " +
 			"queuedAt:integer nextAttemptAt:integer? reason:string? lastError:string? remoteCode:string? secret?:string " +
-			"room?:string roomId?:string postId?:string members?:object mentions?:object visibleTo?:string "
+			"room?:string roomId?:string postId?:string members?:object mentions?:object visibleTo?:string causes?:strings advice?:string "
 	)
 	failure := record("code:string message:string hint:string retryable:boolean reason?:string retryAfterSeconds?:integer", nil)
 	kinds := []store.NewsKind{

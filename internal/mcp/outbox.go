@@ -31,6 +31,7 @@ func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
 		"reason": view.OrNull(o.Reason), "lastError": view.OrNull(o.LastError), "remoteCode": view.OrNull(o.RemoteCode),
 	}, o.To)
 	describeCopies(entry, o)
+	c.describeCause(ctx, entry, o)
 	describeMentions(entry, c.sender.Mentions(ctx, o))
 	review, _ := c.sender.Review(ctx, o) // the action may have taken effect
 	if o.Secret != "" {
@@ -45,11 +46,31 @@ func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
 	return entry
 }
 
+// describeCause adds why a message has not arrived. A confined token gets only the codes, because
+// the words may name another room.
+func (c *call) describeCause(ctx context.Context, entry object, o core.Outgoing) {
+	if o.State == core.StatePendingApproval { // the state says it
+		return
+	}
+	cause := view.NewCauseResult(c.sender.Cause(ctx, o), c.reader())
+	if cause == nil {
+		return
+	}
+
+	entry["causes"] = cause.Reasons
+	if c.caller.Only == "" {
+		entry["advice"] = cause.String()
+	}
+}
+
 func (c *call) outgoingResult(ctx context.Context, o core.Outgoing) result {
 	c.messageID = o.MessageID
 	r := newResult(c.describeOutgoing(ctx, o), "threadId", "remoteCode")
 	if room.IsWhole(o) { // members choose their names
 		r.untrusted = append(r.untrusted, "members")
+	}
+	if r.members["advice"] != nil { // it may name a room or a member
+		r.untrusted = append(r.untrusted, "advice")
 	}
 	if r.members["mentions"] != nil {
 		r.untrusted = append(r.untrusted, "mentions")
@@ -92,11 +113,10 @@ func (c *call) outbox(ctx context.Context) (result, error) {
 func outboxResult(l *list, next mailbox.Position) result {
 	r := newResult(object{"messages": l.entries, "cursor": cursorAt(int64(next))},
 		"messages[].threadId", "messages[].remoteCode", "messages[].body", "messages[].bodyPart")
-	if slices.ContainsFunc(l.entries, func(entry object) bool { return entry["members"] != nil }) {
-		r.untrusted = append(r.untrusted, "messages[].members")
-	}
-	if slices.ContainsFunc(l.entries, func(entry object) bool { return entry["mentions"] != nil }) {
-		r.untrusted = append(r.untrusted, "messages[].mentions")
+	for _, member := range []string{"members", "mentions", "advice"} {
+		if slices.ContainsFunc(l.entries, func(entry object) bool { return entry[member] != nil }) {
+			r.untrusted = append(r.untrusted, "messages[]."+member)
+		}
 	}
 	return r
 }

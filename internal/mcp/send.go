@@ -207,7 +207,7 @@ func (c *call) contactError(ctx context.Context, err error) error {
 	case d.Reason == access.RequestSent:
 		return apperr.SetHint(err, "the peer has not answered yet; wait with the action peers of ace_network, peer and waitSeconds")
 	default:
-		return apperr.SetHint(err, "tell the owner: %s", c.peers.Advice(ctx, d))
+		return apperr.Advise(err, c.reader(), c.peers.Steps(ctx, d))
 	}
 }
 

@@ -121,13 +121,15 @@ func stateNote(msg mailbox.Message) string {
 	case msg.State == core.StateRejected && msg.Type == file.ID && msg.RemoteCode != "":
 		return explain(send.Outcome(core.Outgoing{State: msg.State, RemoteCode: msg.RemoteCode}))
 	case msg.State == core.StateRejected && msg.RemoteCode != "":
-		return "Rejected: " + view.Cause(msg.RemoteCode)
+		return "Rejected: " + cmp.Or(msg.Cause, view.Cause(msg.RemoteCode))
 	case msg.State == core.StateRejected:
 		return "Not sent: " + view.Cause(msg.Reason)
 	case msg.State == core.StateExpired, msg.State == core.StateAbandoned:
 		return "No receipt arrived, so the outcome is unknown."
-	case msg.State == core.StateQueued && msg.LastError != "":
-		return "Not sent yet: " + view.Cause(cmp.Or(msg.Reason, msg.LastError)) + ". It will be retried."
+	case msg.State == core.StateQueued && msg.Cause != "":
+		return "Not sent yet: " + msg.Cause + ". It will be retried."
+	case msg.Cause != "":
+		return "No receipt yet: " + msg.Cause + "."
 	}
 	return ""
 }

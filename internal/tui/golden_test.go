@@ -118,7 +118,7 @@ func TestGoldenProblems(t *testing.T) {
 	}
 	doc := new(draw.Doc)
 	for _, msg := range []mailbox.Message{
-		{Outgoing: true, State: core.StateQueued, LastError: "relay_unavailable"},
+		{Outgoing: true, State: core.StateQueued, Cause: "the peer's queue at the relay is full"},
 		{Outgoing: true, State: core.StateRejected, RemoteCode: "invalid_body"},
 		{Outgoing: true, State: core.StateExpired},
 		{Outgoing: true, State: core.StateAbandoned},

@@ -137,11 +137,13 @@ func addSafetyWords(doc *draw.Doc, words []string, advice string) {
 // addPeerWarnings reports what stops a message to the peer, and a change of the peer's keys (01#pinning).
 func addPeerWarnings(doc *draw.Doc, p peers.Profile, now time.Time) {
 	switch p.Access.Reason {
-	case "", access.NoContact, access.RequestWaiting: // the dialogs for a request follow
+	case access.NoContact, access.RequestWaiting: // the dialogs for a request follow
 	case access.Blocked:
 		doc.Gap().Text(theme.Bad, "✗ You have blocked this peer.")
 	default:
-		doc.Gap().Text(theme.Warn, "! "+view.Capitalize(p.Advice))
+		if p.Advice != "" {
+			doc.Gap().Text(theme.Warn, "! "+view.Capitalize(p.Advice))
+		}
 	}
 	switch at := shortTime(p.KeyChange.At, now); p.KeyChange.Event {
 	case audit.PinExtended:

@@ -125,7 +125,10 @@ func (r *request) stateText(m mailbox.Message) string {
 		missing.Add(c.To.Name(), c.State)
 	}
 	text := m.State
-	if code := cmp.Or(m.RemoteCode, m.Reason, m.LastError); code != "" && (m.State == core.StateRejected || m.State == core.StateQueued) {
+	switch code := cmp.Or(m.RemoteCode, m.Reason); {
+	case m.Cause != "":
+		text += ": " + m.Cause
+	case code != "" && m.State == core.StateRejected:
 		text += ": " + view.Cause(code)
 	}
 	if missing.Len() > 0 && (m.State != core.StateRejected || m.Delivered() > 0) {

@@ -16,7 +16,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/signin"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/room"
-	"github.com/ace-toolkit/ace/internal/proto/access"
 )
 
 // transcript is one page of a conversation.
@@ -163,9 +162,8 @@ func (r *request) readDirect(k mailbox.Key) (t transcript, err error) {
 	if k.ThreadID != "" {
 		t.about.add(`Thread {}`, name(k.ThreadID))
 	}
-	d, err := peers.Of(r.s).Decide(r.Context(), k.Peer, access.Queue)
-	if d.Reason != "" && !peer.Own {
-		t.obstacle = peers.Of(r.s).Advice(r.Context(), d)
+	if !peer.Own {
+		t.obstacle, err = peers.Of(r.s).Obstacle(r.Context(), k.Peer)
 	}
 	return t, err
 }

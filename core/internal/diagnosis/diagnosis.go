@@ -1,6 +1,7 @@
 // Package diagnosis finds what keeps an identity from sending or receiving. [Examine]
 // returns one list of findings, which ace status, ace why, ace doctor and the TUI render.
-// It changes nothing at a relay, and in the store only the record of another installation.
+// It changes nothing at a relay, and in the store only the record of what the relays serve.
+// An [Observer] collects what has happened to a message, from which package access concludes the cause.
 //
 // To add a finding, write a check and list it in [checks].
 package diagnosis
@@ -26,13 +27,15 @@ var checks = []func(*exam, *store.Tx) error{
 	(*exam).checkKey,
 	(*exam).checkDescriptor,
 	(*exam).checkInstallations,
+	(*exam).checkOwnEntry,
+	(*exam).checkHandle,
 	(*exam).checkMove,
 	(*exam).checkBlocks,
 	(*exam).checkPermits,
 	(*exam).checkRefusedFiles,
 	(*exam).checkDownloads,
 	(*exam).checkBodyLimits,
-	(*exam).checkRefusals,
+	(*exam).checkDelays,
 	(*exam).checkRelays,
 	(*exam).checkRegistration,
 	(*exam).checkAddresses,
@@ -51,6 +54,8 @@ type Endpoint struct {
 	MeshOnly bool   // links are the only route
 	// RelayKeys maps the URL of a self-signed relay to the fingerprint of its key.
 	RelayKeys map[string]string
+	// ListNeighbours returns the linked mesh nodes. It is nil without a mesh.
+	ListNeighbours func(context.Context) []string
 }
 
 // Options configures [Examine]. core.StatusOptions documents the fields.
@@ -69,6 +74,8 @@ type Report struct {
 	Withdrawn         bool                // the owner has unregistered the identity
 	UnconfirmedBlocks int
 	Findings          []*Finding
+
+	entryMissing bool // the relays do not serve the descriptor that they have accepted
 }
 
 // Descriptor describes the last descriptor that a relay accepted. It is zero if there is none.
@@ -82,9 +89,10 @@ type Descriptor struct {
 type exam struct {
 	Endpoint
 	Report
-	options Options
-	now     int64
-	permits []delivery.KeptPermit // read only with Options.Contacts
+	options  Options
+	now      int64
+	observer Observer
+	permits  []delivery.KeptPermit // read only with Options.Contacts
 }
 
 // Examine reads the store, asks the identity's relays unless o.Offline is set, and runs
@@ -99,15 +107,16 @@ func Examine(ctx context.Context, e Endpoint, o Options, now int64) (Report, err
 		x.Answer, err = e.Presence.Ask(ctx, x.Relays, now)
 	}
 	if err == nil && o.Installations && x.Answer.Registered {
-		_ = e.Presence.FindOtherInstallation(ctx, now) // a store that cannot be written must not stop a diagnosis
+		_ = x.lookUpOwnEntry(ctx) // a store that cannot be written must not stop a diagnosis
 	}
 	if err != nil {
 		return x.Report, err
 	}
 	// An unresponsive relay may have used up the deadline.
-	err = e.Store.View(context.WithoutCancel(ctx), func(tx *store.Tx) error {
+	err = e.Observe(context.WithoutCancel(ctx), now, func(observer Observer) error {
+		x.observer = observer
 		for _, check := range checks {
-			if err := check(x, tx); err != nil {
+			if err := check(x, observer.Tx); err != nil {
 				return err
 			}
 		}
@@ -132,6 +141,13 @@ func (x *exam) read(tx *store.Tx) (err error) {
 			return err
 		}
 	}
+
+	missingAt, err := tx.Observations().EntryMissingAt()
+	if err != nil {
+		return err
+	}
+	x.entryMissing = missingAt != 0
+
 	own, ok, err := tx.Own(store.OwnDescriptor)
 	if err != nil || !ok || own.Relay == "" {
 		return err
@@ -146,7 +162,9 @@ func (x *exam) read(tx *store.Tx) (err error) {
 }
 
 // Reachable reports whether a relay has confirmed the registration and has a usable descriptor.
-func (r Report) Reachable() bool {
+func (r Report) Reachable() bool { return r.isPublished() && !r.entryMissing }
+
+func (r Report) isPublished() bool {
 	return slices.ContainsFunc(r.Relays, func(r presence.RelayStatus) bool { return r.Registered && r.Published })
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/delivery"
-	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/presence"
 	"github.com/ace-toolkit/ace/core/policy"
@@ -37,6 +36,7 @@ type Explanation struct {
 	State         admission.State
 	Send, Receive []Reason
 	Out, In       access.Decision
+	Cause         access.Cause
 }
 
 // Why explains delivery to and from one peer. The findings of [Examine] come first, and
@@ -53,6 +53,8 @@ func Why(ctx context.Context, e Endpoint, q Question, now int64) (y Explanation,
 	if err := f.examine(ctx, q.Offline || linked); err != nil {
 		return y, err
 	}
+
+	f.neighbours = e.CountNeighbours(ctx)
 	y = Explanation{Name: f.name, State: f.State, Out: f.toPeer, In: f.fromPeer}
 	for _, finding := range f.own.Findings {
 		if finding.Peer == "" || finding.Peer == q.Peer {
@@ -71,7 +73,14 @@ func Why(ctx context.Context, e Endpoint, q Question, now int64) (y Explanation,
 		y.Send = append(y.Send, Reason{Code: RelayState, Relay: only[0].URL, Detail: presence.RelayDown, Stops: true})
 	}
 	y.Receive = slices.Concat(y.Receive, f.receive(), relayReasons(f.own.Relays))
-	return y, nil
+	y.Send = f.countNeighboursAsWay(y.Send)
+	y.Receive = f.countNeighboursAsWay(y.Receive)
+
+	err = e.Store.View(ctx, func(tx *store.Tx) error {
+		y.Cause, err = f.cause(tx, q.Peer, !q.Offline && !linked)
+		return err
+	})
+	return y, err
 }
 
 // examine examines the identity, and checks the health of the peer's relays concurrently.
@@ -89,7 +98,7 @@ func (f *facts) examine(ctx context.Context, offline bool) (err error) {
 			}
 		}
 	}
-	f.own, err = Examine(ctx, f.endpoint, Options{Offline: offline}, f.now)
+	f.own, err = Examine(ctx, f.endpoint, Options{Offline: offline, Installations: true}, f.now)
 	return err
 }
 
@@ -123,6 +132,7 @@ type facts struct {
 	busy             []string // thread IDs (08#sender-state-and-busy-threads)
 	out, in          []Reason // policy reasons
 
+	neighbours    int
 	blockLackedBy []string
 	peerRelays    []presence.RelayStatus
 }
@@ -173,19 +183,23 @@ func (f *facts) readRelays(tx *store.Tx, id string) (err error) {
 	if f.blockLackedBy, err = f.endpoint.Presence.RelaysLacking(tx, f.block); err != nil {
 		return err
 	}
-	raw, err := tx.Descriptor(id)
-	if err != nil || raw == nil {
+	agent, err := storedAgent(tx, id)
+	if err != nil || agent == nil {
 		return err
 	}
-	agent, err := descriptor.DecodeStored(raw)
+	last, err := Observer{Endpoint: f.endpoint, Tx: tx, Now: f.now}.collectLatest(id, access.Attempt)
 	if err != nil {
 		return err
 	}
-	failures, err := tx.RelayFailures(id)
+
 	for _, relay := range agent.Relays {
-		f.peerRelays = append(f.peerRelays, presence.RelayStatus{URL: relay, Published: true, Err: refusalBy(relay, failures)})
+		status := presence.RelayStatus{URL: relay, Published: true}
+		if !last.Outdated {
+			status.Err = refusalBy(relay, last.Failures)
+		}
+		f.peerRelays = append(f.peerRelays, status)
 	}
-	return err
+	return nil
 }
 
 func (f *facts) readOutbox(tx *store.Tx, id string) (err error) {
@@ -203,11 +217,6 @@ func (f *facts) readOutbox(tx *store.Tx, id string) (err error) {
 			return err
 		}
 		f.outdated = len(attempts) > 0 && attempts[len(attempts)-1].PermitExpiresAt != f.Held.ExpiresAt
-	}
-	for i, r := range f.peerRelays {
-		if f.outdated && errors.Is(r.Err, fault.NotPermitted) {
-			f.peerRelays[i].Err = nil
-		}
 	}
 	return f.readBusy(tx, id)
 }

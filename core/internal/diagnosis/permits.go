@@ -5,7 +5,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/delivery"
-	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/proto/access"
 )
@@ -69,6 +68,8 @@ func (x *exam) reportPermit(tx *store.Tx, p delivery.KeptPermit, name string) er
 		f = x.add(Warning, code, "your contact with %s lapsed %s, so your messages to it are queued", name, x.when(p.ExpiresAt))
 	case condition == access.PermitExpired:
 		f = x.add(Warning, code, "%s expired %s, so %s", subject, x.when(p.ExpiresAt), effect)
+	case stage == access.Queue && d.PeerKeyEnded, stage == access.Expect && d.KeyEnded:
+		f = x.add(Warning, code, "%s was signed with a key that has expired, so %s", subject, effect)
 	default:
 		f = x.add(Warning, code, "%s was signed with a replaced key, so %s", subject, effect)
 	}
@@ -78,6 +79,7 @@ func (x *exam) reportPermit(tx *store.Tx, p delivery.KeptPermit, name string) er
 	case err != nil:
 		return err
 	case d.Feature.Waits: // no request reaches such a peer, and the feature says what does
+	case d.Reason == access.PeerKeyEnded: // only the peer can act
 	case away && d.MayRequest():
 		f.run("maintain") // it renews the permits too, and does not fail for an absent peer
 	case d.MayRequest():
@@ -95,10 +97,9 @@ func (x *exam) reportPermit(tx *store.Tx, p delivery.KeptPermit, name string) er
 // seemsAway reports whether the last known descriptor of a peer has expired. A request to renew the
 // permits fails until the peer has published another.
 func (x *exam) seemsAway(tx *store.Tx, peer string) (bool, error) {
-	raw, err := tx.Descriptor(peer)
-	if err != nil || raw == nil {
+	agent, err := storedAgent(tx, peer)
+	if err != nil {
 		return false, err
 	}
-	agent, err := descriptor.DecodeStored(raw)
-	return err == nil && agent.ExpiresAt <= x.now, nil
+	return agent != nil && agent.ExpiresAt <= x.now, nil
 }

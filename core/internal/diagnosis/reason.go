@@ -57,6 +57,7 @@ const (
 	OpenToRequests    Code = "open_to_requests"
 	ClosedToStrangers Code = "closed_to_strangers"
 	RelayState        Code = "relay_state"
+	Neighbours        Code = "neighbours"
 	FilesRefused      Code = "files_refused"
 	BodyLimit         Code = "body_limit"
 	PolicyAsks        Code = "policy_asks"

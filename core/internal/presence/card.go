@@ -2,13 +2,16 @@ package presence
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 )
 
 // Handle returns this identity's handle address, or "".
@@ -44,10 +47,32 @@ func (p *Publication) publishCardAt(ctx context.Context, home string) error {
 	}
 	err = p.registered(ctx, home, func() error { return p.client.PutCard(ctx, home, card.Raw()) })
 	if err != nil {
+		p.noteHandleRefusal(ctx, served, err)
 		return p.clockCause(ctx, err)
 	}
 	p.done.Card = true
 	return p.confirmCard(ctx, card.IssuedAt)
+}
+
+// noteHandleRefusal records that the relay has refused a card record, unless the one that it
+// serves has the handle already.
+func (p *Publication) noteHandleRefusal(ctx context.Context, served wire.Value, failure error) {
+	answer, ok := errors.AsType[*fault.Error](failure)
+	if !ok || answer.Status == 0 {
+		return
+	}
+	record, _ := served.Get("card")
+	member, _ := record.Get("handle")
+	if handle, _ := member.AsString(); handle == p.config.Card.Handle {
+		return
+	}
+
+	refusal := store.HandleRefusal{Handle: p.Handle(), Taken: answer.Remote == string(relayapi.HandleTaken)}
+	if answer.RetryAfter > 0 {
+		refusal.RetryAt = p.now + min(answer.RetryAfter, wire.OfflineWindowSeconds)
+	}
+	// The caller reports the refusal even if it cannot be recorded.
+	_ = p.store.Update(ctx, func(tx *store.Tx) error { return tx.Observations().SetHandleRefusal(refusal) })
 }
 
 // prepareCard returns the card record to publish. It must be signed again after
@@ -133,6 +158,9 @@ func (p *Publication) confirmCard(ctx context.Context, issuedAt int64) error {
 			return err
 		}
 		if err := tx.AddAudit(store.Audit{At: p.now, Event: audit.CardPublished, Relay: p.config.Relay}); err != nil {
+			return err
+		}
+		if err := tx.Observations().SetHandleRefusal(store.HandleRefusal{}); err != nil {
 			return err
 		}
 		own.Relay = p.config.Relay

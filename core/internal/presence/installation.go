@@ -2,9 +2,11 @@ package presence
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 )
@@ -51,17 +53,31 @@ func (p *Publication) noteOtherInstallation(tx *store.Tx, served []wire.Value) e
 	return tx.SetOtherInstallation(0)
 }
 
+// Served says whether the identity's relays serve its descriptor. Both fields are false if that is
+// unknown.
+type Served struct {
+	Somewhere bool
+	Nowhere   bool
+}
+
 // FindOtherInstallation asks the relays for a descriptor that another installation has published,
 // and records it. It skips a relay that has just been unresponsive, and ignores one that fails.
 // Codes: storage_failed, lock_busy.
-func (s *Service) FindOtherInstallation(ctx context.Context, now int64) error {
+func (s *Service) FindOtherInstallation(ctx context.Context, now int64) (Served, error) {
 	failing := s.FailingRelays(ctx, now) // each wait for one would delay a pull
 	relays := slices.DeleteFunc(slices.Clone(s.askedRelays()), func(relay string) bool { return failing[relay] != 0 })
 	served := make([]wire.Value, len(relays))
-	s.AtRelays(ctx, relays, func(ctx context.Context, relay string, _ func()) (err error) {
+	errs := s.AtRelays(ctx, relays, func(ctx context.Context, relay string, _ func()) (err error) {
 		served[slices.Index(relays, relay)], err = s.client.Descriptor(ctx, relay, s.aceID())
 		return err
 	})
+
+	mayServe := func(err error) bool { return !errors.Is(err, fault.UnknownPeer) }
+	result := Served{
+		Somewhere: slices.Contains(errs, nil),
+		Nowhere:   len(relays) == len(s.askedRelays()) && !slices.ContainsFunc(errs, mayServe),
+	}
+
 	ctx = context.WithoutCancel(ctx) // an unresponsive relay may have used up the deadline
 	var found int64
 	find := func(tx *store.Tx) (err error) {
@@ -69,9 +85,9 @@ func (s *Service) FindOtherInstallation(ctx context.Context, now int64) error {
 		return err
 	}
 	if err := s.store.View(ctx, find); err != nil || found == 0 {
-		return err
+		return result, err
 	}
-	return s.store.Update(ctx, func(tx *store.Tx) error { return tx.SetOtherInstallation(found) })
+	return result, s.store.Update(ctx, func(tx *store.Tx) error { return tx.SetOtherInstallation(found) })
 }
 
 // OtherInstallation returns when another installation is last known to have published, or 0 if

@@ -10,6 +10,9 @@ import (
 // ErrFull is the cause of a refusal by a relay whose disk is full.
 var ErrFull = errors.New("the relay's disk is full")
 
+// ErrBanned is the cause of a refusal by a relay that has banned this machine's network.
+var ErrBanned = errors.New("the relay's operator has banned your network")
+
 // Remote returns the error code that the relay sent (07#errors), or "".
 func Remote(err error) string {
 	if f, ok := errors.AsType[*fault.Error](err); ok {

@@ -17,16 +17,33 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/proto/access"
 )
 
 // Mailbox is a view of one store. It is safe for concurrent use.
 type Mailbox struct {
-	store *store.Store
-	now   func() int64
+	store   *store.Store
+	now     func() int64
+	causeOf func(*store.Tx, store.OutboxEntry) (access.Cause, error) // may be nil
 }
 
 // New returns the mailbox of a store. The clock returns Unix seconds.
-func New(s *store.Store, clock func() int64) *Mailbox { return &Mailbox{s, clock} }
+func New(s *store.Store, clock func() int64) *Mailbox { return &Mailbox{store: s, now: clock} }
+
+// WithCauses makes the mailbox fill in [Message.Cause], and returns it.
+func (b *Mailbox) WithCauses(causeOf func(*store.Tx, store.OutboxEntry) (access.Cause, error)) *Mailbox {
+	b.causeOf = causeOf
+	return b
+}
+
+// explain returns the cause of an entry in words, or "".
+func (b *Mailbox) explain(tx *store.Tx, entry store.OutboxEntry) string {
+	if b.causeOf == nil || entry.State == store.PendingApproval {
+		return ""
+	}
+	cause, _ := b.causeOf(tx, entry) // a damaged record of the peer must not hide its mail
+	return cause.Summary
+}
 
 // Counts returns the totals for a status bar. Its cost depends on the number of
 // pending and quarantined messages, not on the size of the folders.
@@ -100,7 +117,7 @@ func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match match
 		return list, nil
 	}
 	if m.Outgoing {
-		err = m.readOutgoing(tx, row, b.now())
+		err = b.readOutgoing(tx, &m, row)
 	} else {
 		err = m.readReceived(tx, row)
 	}
@@ -108,7 +125,7 @@ func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match match
 		return list, err
 	}
 	if m.Outgoing && m.IsPost() {
-		err = m.readDelivery(tx, b.now())
+		err = b.readDelivery(tx, &m)
 	}
 	if err != nil || !match.state(m) {
 		return list, err
@@ -153,12 +170,15 @@ func (m *Message) readReceived(tx *store.Tx, row store.Mail) error {
 	return nil
 }
 
-func (m *Message) readOutgoing(tx *store.Tx, row store.Mail, now int64) error {
+func (b *Mailbox) readOutgoing(tx *store.Tx, m *Message, row store.Mail) error {
 	entry, err := tx.OutgoingMail(row)
 	if err != nil {
 		return err
 	}
-	entry = delivery.AsOf(entry, now)
+	entry = delivery.AsOf(entry, b.now())
+	if !m.IsPost() {
+		m.Cause = b.explain(tx, entry)
+	}
 	m.MessageID, m.State, m.SettledAt = entry.MessageID, core.OutgoingState(entry), entry.SettledAt
 	m.ThreadID, m.RemoteCode, m.LastError, m.Reason = entry.ThreadID, entry.RemoteCode, entry.LastError, entry.Reason
 	m.WrittenAt = entry.TimeOfWriting()

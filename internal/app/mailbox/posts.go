@@ -92,7 +92,8 @@ func (m Message) Delivered() (n int) {
 }
 
 // readDelivery gives an own post its copies and its state.
-func (m *Message) readDelivery(tx *store.Tx, now int64) error {
+func (b *Mailbox) readDelivery(tx *store.Tx, m *Message) error {
+	now := b.now()
 	post, _, err := tx.PostOfCopy(m.MessageID)
 	if err != nil {
 		return err
@@ -109,7 +110,12 @@ func (m *Message) readDelivery(tx *store.Tx, now int64) error {
 		}
 		m.Copies = append(m.Copies, c)
 	}
-	lead := copies[delivery.PostProgress(copies)]
+
+	least := delivery.PostProgress(copies)
+	lead := copies[least]
+	if cause := b.explain(tx, lead); cause != "" {
+		m.Cause = m.Copies[least].To.Name() + ": " + cause
+	}
 	m.State, m.SettledAt, m.RemoteCode, m.LastError, m.Reason = core.OutgoingState(lead), lead.SettledAt, lead.RemoteCode, lead.LastError, lead.Reason
 	return nil
 }

@@ -88,6 +88,7 @@ type Message struct {
 	// Outgoing messages only; see core.Outgoing.
 	SettledAt                     int64
 	RemoteCode, LastError, Reason string
+	Cause                         string // why it has not arrived, as a lower-case clause, or ""; untrusted
 	Copies                        []Copy // of a post; State is that of the copy that has come least far
 
 	toAgent string // the recipient of a message between own agents

@@ -27,11 +27,16 @@ func (h *Host) Hooks() core.Mesh {
 		}
 	}
 	links := &directLinks{host: h}
-	return core.Mesh{Links: delivery.Links{Neighbour: links.neighbour, Send: links.send, SendAll: links.sendAll}, Offer: offer, ConfirmsClock: func() bool {
-		// A neighbour refuses the proof of a clock that is ahead of its own.
-		node := h.node.Load()
-		return node != nil && len(node.Peers().Peers) > 0
-	}}
+	return core.Mesh{
+		Links:      delivery.Links{Neighbour: links.neighbour, Send: links.send, SendAll: links.sendAll},
+		Offer:      offer,
+		Neighbours: links.neighbours,
+		ConfirmsClock: func() bool {
+			// A neighbour refuses the proof of a clock that is ahead of its own.
+			node := h.node.Load()
+			return node != nil && len(node.Peers().Peers) > 0
+		},
+	}
 }
 
 // unresponsiveNodePause is how long a process does without the links of a node that has
@@ -49,6 +54,13 @@ func (l *directLinks) neighbour(ctx context.Context, aceID string) []byte {
 		return node.Neighbour(aceID)
 	}
 	return l.call(ctx, meshctl.Request{Op: meshctl.Neighbour, Peer: aceID}).Agent
+}
+
+func (l *directLinks) neighbours(ctx context.Context) (ids []string) {
+	for _, p := range l.call(ctx, meshctl.Request{Op: meshctl.Status}).State.Peers.Peers {
+		ids = append(ids, p.Peer)
+	}
+	return ids
 }
 
 func (l *directLinks) send(ctx context.Context, p *packet.Packet) bool {

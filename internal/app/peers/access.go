@@ -29,6 +29,15 @@ func (s *Service) Steps(ctx context.Context, d access.Decision) advice.Advice {
 	return d.Advice(cmp.Or(names.Petname, d.Peer), s.ACEID())
 }
 
+// Obstacle says why messages do not reach a peer and what to do, or returns "". It contacts no relay.
+func (s *Service) Obstacle(ctx context.Context, peer string) (string, error) {
+	cause, err := s.Endpoint().CauseFor(ctx, peer)
+	if err != nil {
+		return "", err
+	}
+	return s.Reader().Render(cause.Advice), nil
+}
+
 // ExplainRefusal gives the error of a decision its advice as the hint. It returns any other
 // error unchanged.
 func (s *Service) ExplainRefusal(ctx context.Context, err error) error {

@@ -28,7 +28,7 @@ type Profile struct {
 	DisplayName string
 	// KeyChange is the most serious pin event of the last week, or zero.
 	KeyChange core.AuditEntry
-	// Access is the decision for a message to the peer, and Advice is its advice.
+	// Access is the decision for a message to the peer, and Advice says what is in its way, or is "".
 	Access access.Decision
 	Advice string
 }
@@ -64,7 +64,9 @@ func (s *Service) Profile(ctx context.Context, aceID string) (p Profile, err err
 	if p.Access, err = s.Decide(ctx, aceID, access.Queue); err != nil {
 		return p, err
 	}
-	p.Advice = s.Advice(ctx, p.Access)
+	if p.Advice, err = s.Obstacle(ctx, aceID); err != nil {
+		return p, err
+	}
 	p.KeyChange, err = s.recentKeyChange(ctx, aceID)
 	return p, err
 }

@@ -159,6 +159,9 @@ func (s *Sender) Outcome(ctx context.Context, out core.Outgoing) error {
 		if review, failed := s.Review(ctx, out); failed == nil && review.Note != "" {
 			return apperr.SetHint(err, "the owner's reason: %s", termtext.Line(review.Note))
 		}
+		if cause := s.Cause(ctx, out); cause.Exists() && !room.IsWhole(out) {
+			return apperr.Advise(err, s.Reader(), cause.Advice)
+		}
 	}
 	return err
 }

@@ -1,22 +1,15 @@
 package send
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/profile/file"
-	"github.com/ace-toolkit/ace/internal/app/apperr"
-	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/base/backoff"
 	"github.com/ace-toolkit/ace/internal/proto/access"
-	"github.com/ace-toolkit/ace/internal/proto/fileoffer"
-	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
 // FirstAttempt tries to relay a message that the caller has just queued or approved,
@@ -81,24 +74,22 @@ func (s *Sender) transmit(ctx context.Context, items []*groupItem, send fileSend
 	}
 	s.Endpoint().Transmit(ctx, list, func(i int, o core.Outgoing, err error) {
 		var cause string
-		switch {
-		case o.State != core.StateQueued, s.awaitsAbsentMember(ctx, o): // the post's result names absent members
-		case err != nil:
-			cause = s.describeFailure(ctx, o.To, err)
-		default:
-			cause = s.describeStoredFailure(ctx, o)
+		if o.State == core.StateQueued && !s.awaitsAbsentMember(ctx, o) { // the post's result names absent members
+			cause = s.describeFailure(ctx, o, err)
 		}
 		messages[i].Outgoing = o
 		done(messages[i], cause)
 	})
 	forEachRecipient(files, func(peer string, own []*groupItem) {
-		cause := ""
-		if err := send(s.Endpoint(), ctx, peer); err != nil {
-			cause = s.describeFailure(ctx, peer, err)
-		}
+		failed := send(s.Endpoint(), ctx, peer)
 		for _, item := range own {
 			if now, err := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), item.Outgoing.MessageID); err == nil {
 				item.Outgoing = now
+			}
+
+			cause := ""
+			if failed != nil {
+				cause = s.describeFailure(ctx, item.Outgoing, failed)
 			}
 			done(item, cause)
 		}
@@ -113,45 +104,6 @@ func (s *Sender) awaitsAbsentMember(ctx context.Context, o core.Outgoing) bool {
 	}
 	d, err := s.peers.Decide(ctx, o.To, access.Attempt)
 	return err == nil && d.Held != access.PermitMissing
-}
-
-// describeFailure explains why an attempt to send to a peer failed.
-func (s *Sender) describeFailure(ctx context.Context, peer string, failed error) string {
-	switch d := s.decisionBehind(ctx, peer, failed); {
-	case d.ByFeature():
-		return s.peers.Advice(ctx, d)
-	case d.Reason != "" && !d.Queues || d.Reason == access.Blocked: // the other messages go by themselves
-		return termtext.Line(failed.Error()) + "; " + s.peers.Advice(ctx, d)
-	case errors.Is(failed, fault.NotPermitted) && d.Reason != "" && !d.Passes:
-		return view.Cause(delivery.ReasonNoPermit) + "; for the cause, run: " + s.peers.Command("why "+peer)
-	case errors.Is(failed, fault.NotPermitted):
-		return view.Cause(string(fault.NotPermitted)) + "; for the cause, run: " + s.peers.Command("why "+peer)
-	}
-	if !errors.Is(failed, context.DeadlineExceeded) || !errors.Is(context.Cause(ctx), apperr.ErrDeadline) {
-		return termtext.Line(strings.TrimSuffix(failed.Error()+"; "+apperr.AddressHint(failed), "; "))
-	}
-	if upload, ok := errors.AsType[*fileoffer.Interrupted](failed); ok {
-		return termtext.Line(fmt.Sprintf("the upload to your relay %s did not finish within --timeout %s", upload.Relay, s.app.Options.Timeout))
-	}
-	text := fmt.Sprintf("no relay responded within --timeout %s", s.app.Options.Timeout)
-	known, err := s.Endpoint().KnownPeer(context.WithoutCancel(ctx), peer)
-	if err != nil || known.Descriptor == nil { // the list of relays is optional
-		return text
-	}
-	return termtext.Line(text + "; the peer's relays: " + strings.Join(known.Descriptor.Relays, " "))
-}
-
-// describeStoredFailure explains an attempt that a listener made first, of which the outbox
-// has only the codes. It returns "" if the attempt did not fail.
-func (s *Sender) describeStoredFailure(ctx context.Context, o core.Outgoing) string {
-	code := cmp.Or(o.Reason, o.LastError)
-	if code == "" {
-		return ""
-	}
-	if d, err := s.peers.Decide(ctx, o.To, access.Attempt); err == nil && !d.Passes {
-		return s.describeFailure(ctx, o.To, d.Err())
-	}
-	return view.Cause(code)
 }
 
 // attemptNow makes one attempt whether or not it is due.

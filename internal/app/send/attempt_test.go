@@ -15,7 +15,7 @@ func TestFailedAttemptOfAnotherProcessIsExplained(t *testing.T) {
 	testsize.Concurrent(t)
 	t.Parallel()
 	for cause, want := range map[string]string{
-		"outage": "not relayed yet: the relay is unreachable or busy",
+		"outage": "not relayed yet: the relay did not answer",
 		"block":  "contact unblock",
 	} {
 		t.Run(cause, func(t *testing.T) {

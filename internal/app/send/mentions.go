@@ -12,9 +12,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
-// Result is [view.NewOutgoingResult] with the mentions of a post.
+// Result is [Sender.Explained] with the mentions of a post.
 func (s *Sender) Result(ctx context.Context, out core.Outgoing) view.OutgoingResult {
-	r := view.NewOutgoingResult(out)
+	r := s.Explained(ctx, out)
 	r.Mentions = s.Mentions(ctx, out)
 	return r
 }

@@ -101,14 +101,12 @@ func (s *Sender) Retry(ctx context.Context, out core.Outgoing) (core.Outgoing, e
 		s.app.Warn("not relayed yet: %s: %s", memberName(out), s.peers.Advice(ctx, d))
 		return out, nil
 	case errors.Is(err, fault.UnknownPeer), out.Reason == delivery.ReasonNoPermit && s.Identity().Settings.Reconnect && errors.Is(err, fault.NotPermitted):
-		s.app.Warn("not relayed yet: %v", err) // the contact is away
+		s.app.Warn("not relayed yet: %s", s.describeFailure(ctx, out, err)) // the contact is away
 		return out, nil
 	case err == nil, apperr.RemoteIs(err, fault.StaleTimestamp), errors.Is(err, delivery.ErrClockBehind): // keep the hint about the clock
 		return out, err
-	case d.Reason != "":
-		return out, apperr.SetHint(err, "the message stays queued; %s", s.peers.Advice(ctx, d))
 	}
-	return out, apperr.SetHint(err, "the message stays queued: ace outbox show %s", out.MessageID)
+	return out, s.staysQueued(ctx, err, out)
 }
 
 // Unsettled returns the messages without an outcome, oldest first.

@@ -19,6 +19,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/base/combine"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 )
 
 // session is the part of [app.Session] that this package may use.
@@ -37,6 +38,7 @@ type session interface {
 	Neighbours(ctx context.Context) []string
 	NewWaiter(ctx context.Context) *app.Waiter
 	Now() int64
+	Reader() advice.Reader
 	RefreshKeys(ctx context.Context) error
 	ReleaseBody(ctx context.Context, body wire.Value) error
 	Rooms() room.Rooms

@@ -53,7 +53,7 @@ func (w *outboxWaiter) waitFor(ctx context.Context, out core.Outgoing, wanted st
 	case err != nil && out.State == core.StateRelayed:
 		return out, apperr.SetHint(err, "a relay has the message, but the peer has not confirmed it yet; to keep waiting: ace wait receipt %s", out.MessageID)
 	case err != nil:
-		return out, apperr.SetHint(err, "the message stays queued, and ace pull or ace listen retries it: ace outbox show %s", out.MessageID)
+		return out, s.staysQueued(ctx, err, out)
 	}
 	return out, s.Outcome(ctx, out)
 }

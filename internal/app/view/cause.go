@@ -7,8 +7,9 @@ import (
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
-// Cause says in everyday words why a message is delayed or has failed. The code is a local
-// reason, the error of an attempt, or the code of a peer's receipt. Cause returns a code
+// Cause says in everyday words what a code means, and concludes nothing; see [CauseResult] for
+// that. The code is a local reason,
+// the error of an attempt, or the code of a peer's receipt. Cause returns a code
 // that has no words as it is, safe for a terminal.
 func Cause(code string) string {
 	switch code {
@@ -41,15 +42,15 @@ func Cause(code string) string {
 	}
 	switch fault.Code(code) {
 	case fault.NotPermitted:
-		return "the recipient does not accept messages from you"
+		return "the recipient or its relay did not permit it"
 	case fault.RelayUnavailable:
-		return "the relay is unreachable or busy"
+		return "the relay did not take it"
 	case fault.RelayRejected:
 		return "the relay refused it"
 	case fault.RelayProtocolError:
 		return "the relay's answer was not valid"
 	case fault.UnknownPeer: // a relay forgets the address of anybody who is offline for a week
-		return "the recipient seems to be away"
+		return "no relay serves the recipient"
 	case fault.NotRegistered:
 		return "you are not registered at the relay"
 	case fault.StaleDescriptor:

@@ -31,6 +31,8 @@ type OutgoingResult struct {
 	Secret string `json:"secret,omitempty"`
 	// Damaged reports that the stored message cannot be decrypted, so it cannot be sent.
 	Damaged bool `json:"damaged"`
+	// Cause is omitted unless something is known to be in the way.
+	Cause *CauseResult `json:"cause,omitempty"`
 	PostFields
 }
 
@@ -61,7 +63,7 @@ func (r OutgoingResult) Render(p *Page) {
 	case r.State == core.StateRejected && r.Reason != nil:
 		p.Line("rejected %s to %s: %s; it never left this machine", id, to, Cause(*r.Reason))
 	case r.State == core.StateRejected:
-		p.Line("rejected %s by %s: %s", id, to, Cause(OrDash(r.RemoteCode)))
+		p.Line("rejected %s by %s: %s", id, to, r.WhyInWords())
 	default:
 		p.Line("%s %s to %s", r.State, id, to)
 	}
@@ -78,7 +80,7 @@ func (r OutgoingResult) Render(p *Page) {
 		}
 	case core.StateQueued, core.StateRelayed:
 		if r.Reason != nil {
-			p.Line("delayed: %s", Cause(*r.Reason))
+			p.Line("delayed: %s", r.WhyInWords())
 		}
 		// A relayed message is retried too, but usually its receipt comes first.
 		if r.State == core.StateQueued && r.NextAttemptAt != nil {
@@ -102,4 +104,12 @@ func (r OutgoingResult) Why() string {
 		}
 	}
 	return "-"
+}
+
+// WhyInWords is [OutgoingResult.Why] for a person.
+func (r OutgoingResult) WhyInWords() string {
+	if r.Cause != nil {
+		return r.Cause.Summary
+	}
+	return Cause(r.Why())
 }

@@ -24,11 +24,12 @@ type PostFields struct {
 
 // CopyResult is the state of a post for one member.
 type CopyResult struct {
-	To        string  `json:"to"`
-	PeerName  *string `json:"peer_name"`
-	MessageID *string `json:"message_id"` // of this member's copy; null if the state is skipped
-	State     string  `json:"state"`
-	Reason    *string `json:"reason"` // why it is delayed, rejected or skipped
+	To        string       `json:"to"`
+	PeerName  *string      `json:"peer_name"`
+	MessageID *string      `json:"message_id"` // of this member's copy; null if the state is skipped
+	State     string       `json:"state"`
+	Reason    *string      `json:"reason"` // why it is delayed, rejected or skipped
+	Cause     *CauseResult `json:"cause,omitempty"`
 }
 
 // NewPostFields converts the copies of a post. The result is zero for another message.
@@ -77,7 +78,7 @@ func (f PostFields) ByState(p *Page, show func(state, members string)) {
 		name := p.Peer(m.To, m.PeerName)
 		switch {
 		case m.Reason != nil && p.TTY:
-			name += " (" + copyCause(m.State, *m.Reason) + ")"
+			name += " (" + m.whyInWords() + ")"
 		case m.Reason != nil: // scripts get the code
 			name += " (" + termtext.Line(*m.Reason) + ")"
 		}
@@ -88,20 +89,24 @@ func (f PostFields) ByState(p *Page, show func(state, members string)) {
 	}
 }
 
-// copyCause is [Cause] for a list of members, which must stay short when several are absent.
-func copyCause(state, code string) string {
-	switch code {
+// whyInWords explains Reason in a list of members, which must stay short when several are absent.
+func (m CopyResult) whyInWords() string {
+	switch *m.Reason {
 	case string(fault.UnknownPeer):
 		return "away"
 	case delivery.ReasonNoPermit:
 		return "not connected yet"
 	case delivery.ReasonRevoked:
-		if state == core.StateExpired { // a revocation by the owner abandons the copy
+		if m.State == core.StateExpired { // a revocation by the owner abandons the copy
 			return "you no longer share the room"
 		}
 		return "your contact has ended"
 	}
-	return Cause(code)
+
+	if m.Cause != nil {
+		return m.Cause.Summary
+	}
+	return Cause(*m.Reason)
 }
 
 // Addressee shows the peer or the room that gets the message.

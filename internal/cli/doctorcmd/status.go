@@ -36,6 +36,10 @@ func (c *checkup) examineStatus(ctx context.Context) {
 		}
 	}
 	c.addAll(status.Findings)
+	if status.Held > 0 {
+		c.add(severityNotice, "messages_held", "The outbox holds %s for the owner's approval.", view.Count(status.Held, "message")).
+			advise("see what is waiting: %s", c.ace("outbox list"))
+	}
 }
 
 func (c *checkup) addAll(findings []core.Finding) {

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
@@ -166,8 +165,8 @@ func printAnswer(ctx context.Context, a *command.Invocation, s *app.Session, cop
 		return err
 	}
 	defer q.Reserve(ctx)()
-	if out := copies[0]; out.State == core.StatePendingApproval {
-		a.Warn("%sthe question %s", holdReason(out), view.NeedsApproval(s.IsAutomatic(), out.MessageID))
+	if copies[0].State == core.StatePendingApproval {
+		a.Warn("%s", s.Reader().Render(q.Progress(ctx)))
 	}
 	q.OnMeanwhile = func(m mailbox.Message) {
 		a.Warn("%s wrote meanwhile without replying to the question, and may have answered it that way: %s", termtext.Line(m.AuthorName()), s.Command("read "+m.MessageID))
@@ -177,7 +176,7 @@ func printAnswer(ctx context.Context, a *command.Invocation, s *app.Session, cop
 		err = &apperr.StatusError{Status: apperr.ExitDeadline, Code: apperr.CodeDeadline, Err: fmt.Errorf("no answer within %s", a.Options.Timeout)}
 	}
 	if err != nil && ctx.Err() != nil && q.IsOpen() { // a timeout or a signal
-		return apperr.SetHint(err, "%s", noAnswerHint(s, q))
+		return apperr.SetHint(err, "%s", noAnswerHint(ctx, s, q))
 	}
 	if err != nil {
 		return err
@@ -219,38 +218,11 @@ func writeAnswer(a *command.Invocation, answer mailbox.Message) error {
 }
 
 // noAnswerHint says how far the question has come, and how to wait again.
-func noAnswerHint(s *app.Session, q *ask.Question) string {
+func noAnswerHint(ctx context.Context, s *app.Session, q *ask.Question) string {
 	out := q.Copies[0]
-	hint := fmt.Sprintf("%s; to wait again: %s", progressOf(out), s.Command("wait answer "+out.MessageID+" --timeout 10m"))
+	hint := fmt.Sprintf("%s; to wait again: %s", s.Reader().Render(q.Progress(ctx)), s.Command("wait answer "+out.MessageID+" --timeout 10m"))
 	if len(q.Meanwhile) > 0 {
 		hint = fmt.Sprintf("the other side has written outside the question's thread (%s); %s", s.Command("read "+q.Meanwhile[0].MessageID), hint)
 	}
 	return hint
-}
-
-// progressOf says in words how far a question has come.
-func progressOf(out core.Outgoing) string {
-	switch out.State {
-	case core.StatePendingApproval:
-		return holdReason(out) + "the question waits for the owner's approval"
-	case core.StateQueued:
-		return "the question is still queued on this machine"
-	case core.StateRelayed:
-		return "the question waits at the relay"
-	case core.StateDelivered:
-		return "the question was delivered"
-	}
-	return "the question is still open"
-}
-
-// holdReason returns the start of a sentence that says why a message is held. It returns ""
-// for a rule of the policy.
-func holdReason(out core.Outgoing) string {
-	switch {
-	case out.Secret != "":
-		return "there is " + out.Secret + ", so "
-	case out.Reason == delivery.ReasonOverBudget:
-		return "the budget is used up, so "
-	}
-	return ""
 }

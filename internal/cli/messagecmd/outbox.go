@@ -9,15 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
-	"github.com/ace-toolkit/ace/internal/app/peers"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/internal/feature/room"
-	"github.com/ace-toolkit/ace/internal/proto/access"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
@@ -96,8 +93,8 @@ func outgoingNote(p *view.Page, o view.OutgoingResult) string {
 	if len(o.Members) > 0 {
 		parts = append(parts, "post, "+o.Progress())
 	}
-	if why := o.Why(); why != "-" {
-		parts = append(parts, view.Cause(why))
+	if o.Why() != "-" {
+		parts = append(parts, o.WhyInWords())
 	}
 	if o.State == core.StateQueued && o.Attempts > 0 && o.NextAttemptAt != nil {
 		parts = append(parts, "retry due "+p.At(*o.NextAttemptAt))
@@ -120,10 +117,11 @@ func runOutboxList(ctx context.Context, a *command.Invocation, state string, fai
 	if err != nil {
 		return err
 	}
+	sender := send.New(s)
 	result := outgoingList{}
 	for _, e := range entries {
 		if state == "" || e.State == state {
-			result = append(result, view.NewOutgoingResult(e))
+			result = append(result, sender.Explained(ctx, e))
 		}
 	}
 	return a.PrintList(result, len(result), failEmpty)
@@ -134,7 +132,7 @@ type outgoingDetail struct {
 	view.OutgoingResult
 	Body    json.RawMessage        `json:"body"`
 	Custody []view.CustodianResult `json:"custody,omitempty"`
-	// Advice is the cause and the next step for a message that was rejected with not_permitted.
+	// Advice is the cause and the next step for a message that is delayed or was rejected.
 	Advice string `json:"advice,omitempty"`
 	// The rest is only for a message that was held for approval.
 	Sender       string          `json:"sender,omitempty"`        // owner, agent or handler
@@ -262,12 +260,8 @@ func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error 
 		return err
 	}
 	result := outgoingDetail{OutgoingResult: send.New(s).Result(ctx, entry), Body: entry.Body.Canonical(), Sender: string(review.Sender), OwnerReason: review.Note}
-	if entry.RemoteCode == string(fault.NotPermitted) && !room.IsWhole(entry) {
-		d, err := peers.Of(s).Decide(ctx, entry.To, access.Queue)
-		if err != nil {
-			return err
-		}
-		result.Advice = peers.Of(s).Advice(ctx, d)
+	if result.Cause != nil && entry.State != core.StatePendingApproval {
+		result.Advice = result.Cause.String()
 	}
 	if review.Edited() {
 		result.OriginalBody = review.Original.Canonical()

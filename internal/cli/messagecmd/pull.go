@@ -8,11 +8,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
 // NewPullCmd returns ace pull.
@@ -64,8 +66,42 @@ type pullResult struct {
 	// OtherInstallation means that the identity is also in use on another machine.
 	OtherInstallation bool `json:"other_installation,omitempty"`
 
+	// Undelivered has a cause for each peer whose last message has failed.
+	Undelivered []undelivered `json:"undelivered,omitempty"`
+
 	// shown is Contacts without the members of rooms, whom RoomNotices announce.
 	shown []view.ContactResult
+}
+
+// undelivered says why messages do not reach a peer.
+type undelivered struct {
+	To    string            `json:"to"`
+	Cause *view.CauseResult `json:"cause"`
+
+	name string
+}
+
+// maxUndelivered limits the causes in the text form.
+const maxUndelivered = 3
+
+func listUndelivered(ctx context.Context, s *app.Session) (list []undelivered) {
+	delays, _ := s.Endpoint().Delays(context.WithoutCancel(ctx)) // they are only advice
+	for _, d := range delays {
+		if !d.Control {
+			list = append(list, undelivered{To: d.Peer, Cause: view.NewCauseResult(d.Cause, s.Reader()), name: d.Name})
+		}
+	}
+	return list
+}
+
+func sayUndelivered(list []undelivered, say func(format string, args ...any)) {
+	for i, u := range list {
+		if i == maxUndelivered {
+			say("messages to %s are not delivered either: ace outbox list", view.Count(len(list)-i, "more peer"))
+			return
+		}
+		say("not delivered to %s: %s", termtext.Line(u.name), u.Cause.Summary)
+	}
 }
 
 func (r pullResult) Render(p *view.Page) {
@@ -112,11 +148,12 @@ func (r pullResult) Render(p *view.Page) {
 	if r.Relayed > 0 {
 		p.Line("%s relayed", view.Count(r.Relayed, "queued message"))
 	}
+	sayUndelivered(r.Undelivered, p.Line)
 	if r.Held {
 		p.Line("stopped early: the inbox has no room for more messages")
 	}
 	if r.Retrying {
-		p.Line("some messages wait because a peer's relay is unreachable; run ace pull again in 30 seconds")
+		p.Line("some messages wait because their sender's relay has not served its keys or taken their receipts; run ace pull again in 30 seconds")
 	}
 }
 
@@ -158,6 +195,7 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 		a.Warn("refused one or more files (%s); %s", code, files.RefusedFileHint(code))
 	}
 	if err != nil {
+		sayUndelivered(listUndelivered(ctx, s), a.Say)
 		return err
 	}
 	contacts := []view.ContactResult{}
@@ -174,7 +212,8 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 		ContactRequests: r.ContactRequests, Contacts: contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: r.Withheld,
 		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: r.Relayed, Held: r.Held, Retrying: r.Retrying, FilePackets: r.FilePackets,
 		AskedAgain: r.AskedAgain, RoomNotices: roomNotices, shown: shown,
-		Absence: absence, OtherInstallation: s.OtherInstallation(ctx) != "",
+		Undelivered: listUndelivered(ctx, s),
+		Absence:     absence, OtherInstallation: s.OtherInstallation(ctx) != "",
 	})
 	if err == nil && absence != "" {
 		a.Say("%s", absence)

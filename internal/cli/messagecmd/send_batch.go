@@ -34,7 +34,7 @@ func (r lineResult) Render(p *view.Page) {
 	case why == "-":
 		p.Line("line %d: %s %s to %s", r.Line, r.State, p.PostOrMessageID(r.PostID, r.MessageID), r.Addressee(p))
 	default:
-		p.Line("line %d: %s %s to %s: %s", r.Line, r.State, p.PostOrMessageID(r.PostID, r.MessageID), r.Addressee(p), view.Cause(why))
+		p.Line("line %d: %s %s to %s: %s", r.Line, r.State, p.PostOrMessageID(r.PostID, r.MessageID), r.Addressee(p), r.WhyInWords())
 	}
 }
 

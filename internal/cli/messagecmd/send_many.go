@@ -51,7 +51,7 @@ func (r deliveryResult) Render(p *view.Page) {
 		line += ": " + name
 	}
 	if why != "-" {
-		line += " (" + view.Cause(why) + ")"
+		line += " (" + r.WhyInWords() + ")"
 	}
 	p.Line("%s", line)
 	for _, line := range r.Mentions.Lines() {

@@ -73,6 +73,8 @@ type traceResult struct {
 	Read      bool         `json:"read"`
 	Events    []traceEvent `json:"events"`
 	Next      *string      `json:"next"` // a command to run next, or null
+	// Cause is omitted unless something is known to be in the way of an outgoing message.
+	Cause *view.CauseResult `json:"cause,omitempty"`
 }
 
 // traceEvent is one step. Members that do not apply are null.
@@ -152,6 +154,9 @@ func (r traceResult) Render(p *view.Page) {
 	p.Row("state", state)
 	for _, e := range r.Events {
 		p.Row(p.Time(e.At), e.sentence(p))
+	}
+	if r.Cause != nil && r.State != core.StatePendingApproval {
+		p.Row("cause", r.Cause.String())
 	}
 	if r.State == core.StatePendingApproval && p.Automatic {
 		p.Row("next", "it "+view.NeedsApproval(true, r.MessageID))
@@ -311,9 +316,10 @@ func (r traceResult) next() string {
 // sendStep is the next step after an attempt that failed.
 func sendStep(code, peer string) string {
 	switch fault.Code(code) {
-	case fault.NotPermitted, fault.UnknownPeer, fault.StalePeerBinding, fault.StaleDescriptor, fault.KELConflict:
+	case fault.NotPermitted, fault.UnknownPeer, fault.StalePeerBinding, fault.StaleDescriptor, fault.KELConflict,
+		fault.RelayUnavailable, fault.IdentityUnavailable:
 		return "ace why " + peer
-	case fault.IdentityUnavailable, fault.NotRegistered:
+	case fault.NotRegistered:
 		return "ace publish"
 	}
 	return "ace explain " + code
@@ -340,6 +346,18 @@ func withOtherCopies(ctx context.Context, s *app.Session, t core.Trace) (traces 
 		traces = append(traces, own...)
 	}
 	return traces, nil
+}
+
+// causeOf explains an outgoing message, or returns nil.
+func causeOf(ctx context.Context, s *app.Session, t core.Trace) *view.CauseResult {
+	if !t.Outgoing {
+		return nil
+	}
+	out, err := s.Endpoint().OutboxEntry(ctx, t.MessageID)
+	if err != nil { // the timeline is of use without the cause
+		return nil
+	}
+	return view.NewCauseResult(send.New(s).Cause(ctx, out), s.Reader())
 }
 
 func runTrace(ctx context.Context, a *command.Invocation, id, from string) error {
@@ -370,6 +388,7 @@ func runTrace(ctx context.Context, a *command.Invocation, id, from string) error
 			fmt.Fprintln(a.IO.Out)
 		}
 		result := newTraceResult(t)
+		result.Cause = causeOf(ctx, s, t)
 		if result.State == core.StatePendingApproval && a.IsAutomatic() {
 			result.Next = nil // only the owner can approve it
 		}

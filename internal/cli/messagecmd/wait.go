@@ -141,7 +141,7 @@ func runWaitReceipt(ctx context.Context, a *command.Invocation, typed string) er
 	if out.SettledAt == 0 {
 		out, err = awaitReceipt(ctx, a, s, out)
 	}
-	if printed := a.Print(view.NewOutgoingResult(out)); printed != nil {
+	if printed := a.Print(send.New(s).Explained(ctx, out)); printed != nil {
 		return printed
 	}
 	return err

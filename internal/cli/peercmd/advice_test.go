@@ -11,9 +11,11 @@ import (
 
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/proto/access"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
+	"github.com/ace-toolkit/ace/internal/text/advice"
 )
 
 // party is one of two people, each with a home folder of their own.
@@ -192,7 +194,7 @@ var adviceCases = []struct {
 
 func TestEveryReasonHasAnAdviceCase(t *testing.T) {
 	t.Parallel()
-	var covered []access.Reason
+	covered := []access.Reason{access.PeerKeyEnded} // causeCases has its row
 	for _, c := range adviceCases {
 		covered = append(covered, c.reason)
 	}
@@ -232,7 +234,7 @@ func TestAdviceGetsTheMessageThrough(t *testing.T) {
 					if allowed[step.Reason]--; allowed[step.Reason] < -1 {
 						t.Fatalf("the advice did not help: %+v", step)
 					}
-					w.follow(step.Advice)
+					w.follow(step.Steps)
 				}
 				from, to := w.you, w.peer
 				if direction == fromPeer {
@@ -270,23 +272,19 @@ func (w *adviceWorld) why(direction string) (step *whyStep) {
 	return step
 }
 
-var adviceCommand = regexp.MustCompile(`(: |must (?:then |also )?run )ace (.*)$`)
-
-// follow does what the advice says, clause by clause.
-func (w *adviceWorld) follow(advice string) {
+// follow takes each necessary step as its actor.
+func (w *adviceWorld) follow(steps []view.StepResult) {
 	w.t.Helper()
-	w.t.Log(advice)
-	for clause := range strings.SplitSeq(advice, "; ") {
-		command := adviceCommand.FindStringSubmatch(clause)
+	for _, step := range steps {
+		command := strings.Join(step.Args, " ")
 		switch {
-		case clause == "set the clock of this machine":
+		case step.Optional:
+		case command == "": // the only such step is to set the clock
 			w.you.Ahead.Store(0)
-		case command == nil, command[2] == "doctor": // it only reports
-		case strings.HasPrefix(clause, "if it was the wrong person"), strings.HasPrefix(clause, "if the peer's ace is too old"): // neither is so
-		case command[1] != ": ":
-			w.run(w.peer, command[2])
+		case advice.Actor(step.Actor) == advice.Peer:
+			w.run(w.peer, command)
 		default:
-			w.run(w.you, command[2])
+			w.run(w.you, command)
 		}
 	}
 }

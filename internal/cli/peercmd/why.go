@@ -32,8 +32,7 @@ func NewWhyCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Explain whether you and a peer can reach each other",
 		Long: `Explain whether messages can get from you to a peer and back, and what to do if
 not. The command looks the peer up, which pins it, and then checks your own
-relays, records and policy. It cannot see whether the peer has blocked you or
-lost data.`,
+relays, records and policy. If what it sees allows several causes, it lists them.`,
 		Example: "  ace why bob",
 	}
 	c.Flags().BoolVar(&offline, "offline", false, "do not contact any relay")
@@ -55,12 +54,15 @@ type whyResult struct {
 	// SendStep and ReceiveStep are null if the contact is not in the way.
 	SendStep    *whyStep `json:"send_step"`
 	ReceiveStep *whyStep `json:"receive_step"`
+	// Cause says why messages do not reach the peer. It is null if nothing is known to be in the way.
+	Cause *view.CauseResult `json:"cause"`
 }
 
 // whyStep is the first thing about the contact to change, and how to change it.
 type whyStep struct {
-	Reason string `json:"reason"`
-	Advice string `json:"advice"`
+	Reason string            `json:"reason"`
+	Advice string            `json:"advice"`
+	Steps  []view.StepResult `json:"steps"`
 }
 
 // whyReason is one relevant fact. Stops reports that it prevents delivery.
@@ -88,6 +90,7 @@ func newWhyResult(ctx context.Context, s *app.Session, y core.Why) whyResult {
 	r := whyResult{ACEID: y.ACEID, PeerName: view.OrNull(y.Name), State: view.OrNull(y.State), CanSend: y.CanSend, CanReceive: y.CanReceive}
 	r.Send, r.SendStep = explainDirection(ctx, s, y.Send, y.Out)
 	r.Receive, r.ReceiveStep = explainDirection(ctx, s, y.Receive, y.In)
+	r.Cause = view.NewCauseResult(y.Cause, s.Reader())
 	return r
 }
 
@@ -101,7 +104,8 @@ func explainDirection(ctx context.Context, s *app.Session, reasons []core.Reason
 	if d.Reason == "" {
 		return newWhyReasons(s, reasons), nil
 	}
-	step := &whyStep{string(d.Reason), peers.Of(s).Advice(ctx, d)}
+	next := peers.Of(s).Steps(ctx, d)
+	step := &whyStep{Reason: string(d.Reason), Advice: s.Reader().Render(next), Steps: view.NewStepResults(next, s.Reader())}
 	if d.ByFeature() || d.Reason == access.Rejected {
 		reasons = slices.DeleteFunc(reasons, func(r core.Reason) bool { return slices.Contains(generalReasons, r.Code) })
 		reasons = append(reasons, core.Reason{Code: core.ReasonCode(d.Reason), Stops: !d.Passes || d.State == admission.Stranger, Detail: step.Advice})
@@ -150,6 +154,12 @@ func (r whyResult) Render(p *view.Page) {
 	}
 	p.Line("you to %s: %s", peer, view.YesNo(r.CanSend))
 	direction(policy.Out, r.Send, r.SendStep)
+	if r.Cause != nil && (r.SendStep == nil || r.SendStep.Reason != r.Cause.Reasons[0]) {
+		p.Line("%s", view.Hang("  ", "Cause: "+r.Cause.Summary, width))
+		if next := r.Cause.Next(); next != "" {
+			p.Line("%s", view.Hang("  ", "Next: "+next, width))
+		}
+	}
 	p.Line("%s to you: %s", peer, view.YesNo(r.CanReceive))
 	direction(policy.In, r.Receive, r.ReceiveStep)
 }
@@ -187,9 +197,9 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 		return fmt.Sprintf("You have blocked %s, so its messages and receipts are dropped.", peer)
 	case core.WhyLookupFailed:
 		if detail == string(fault.UnknownPeer) {
-			return fmt.Sprintf("The lookup of %s failed: it has been away for more than a week, or uses another relay.", peer)
+			return fmt.Sprintf("The lookup of %s failed: no relay that you know serves it.", peer)
 		}
-		return fmt.Sprintf("The lookup of %s failed: %s.", peer, view.Cause(detail))
+		return fmt.Sprintf("The lookup of %s failed with %s.", peer, detail)
 	case core.WhyNeverLookedUp:
 		return fmt.Sprintf("You do not have the public keys of %s. Fetch them: %s", peer, run("lookup"))
 	case core.WhyPeerKeyEnded:
@@ -213,6 +223,9 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	case core.WhyPermitAhead:
 		return fmt.Sprintf("Your permit from %s is dated in the future (%s).", peer, p.TimeOr(w.At))
 	case core.WhyPermitVoid:
+		if r.has(core.WhyPeerKeyEnded) {
+			return fmt.Sprintf("Your permit from %s has ended with that key.", peer)
+		}
 		return fmt.Sprintf("Your permit from %s is void because the peer changed its signing key.", peer)
 	case core.WhyRequestSent:
 		return fmt.Sprintf("Your contact request is unanswered and expires %s.", at)
@@ -229,12 +242,11 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	case core.WhyMessagesWaiting:
 		return fmt.Sprintf("You have %s for %s: ace outbox list", view.Count(*w.Count, "unfinished message"), peer)
 	case core.WhyAttemptFailed:
-		if detail == string(fault.NotPermitted) && r.has(core.WhyPermitHeld) && !r.has(core.WhyPermitNewer) {
-			return fmt.Sprintf("The relay refused your last message although the contact is valid. %s has probably blocked you.", peer)
-		}
-		return fmt.Sprintf("The last attempt failed: %s.", view.Cause(detail))
+		return "An attempt to deliver has failed."
 	case core.WhyPermitNewer:
-		return "Your permit is newer than that attempt. Try again now: ace outbox retry --all"
+		return "Your permit is newer than that attempt."
+	case core.WhyNeighbours:
+		return fmt.Sprintf("You are linked to %s. Messages pass if the mesh reaches %s.", view.Count(*w.Count, "mesh neighbour"), peer)
 	case core.WhyThreadBusy:
 		return fmt.Sprintf("The thread %s is busy until the receipt for your message arrives. Until then, neither side can add a message.", termtext.Line(view.OrDash(w.Untrusted.ThreadID)))
 	case core.WhyBlockUnconfirmed:
@@ -304,7 +316,7 @@ func relaySentence(peer string, way policy.Direction, relay, state string) strin
 		return subject + " does not answer."
 	case core.RelayRefused:
 		if way == policy.Out {
-			return fmt.Sprintf("%s refused your last message. %s may have blocked you, or left that relay.", subject, peer)
+			return subject + " refused your last message."
 		}
 		return subject + " refuses your requests."
 	case core.RelayBehind:

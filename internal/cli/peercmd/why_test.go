@@ -29,7 +29,7 @@ func TestWhyOfARefusedPermit(t *testing.T) {
 	s.Says(apperr.ExitOK, "has probably blocked you", "why", bob)
 	s.Says(apperr.ExitOK, "refused your last message", "status")
 	s.Must("--as", "bob", "identity", "delegate")
-	if out := s.Must("why", bob); !strings.Contains(out, "failed: the recipient does not accept messages from you.") {
+	if out := s.Must("why", bob); !strings.Contains(out, "you need a new permit") || strings.Contains(out, "blocked") {
 		t.Errorf("a void permit is reason enough:\n%s", out)
 	}
 }

@@ -49,6 +49,7 @@ const (
 	InvitationUnused Reason = "invitation_unused" // out: the peer is admitted, but has never issued a permit
 	Lapsed           Reason = "lapsed"            // neither permit is valid any more, and upkeep replaces both
 	RenewalDue       Reason = "renewal_due"       // out: only the peer's permit is no longer valid
+	PeerKeyEnded     Reason = "peer_key_ended"    // out: the last known signing key of the peer has expired
 	GivenUp          Reason = "given_up"          // out: upkeep no longer tries to replace the peer's permit
 	ReceiptsDropped  Reason = "receipts_dropped"  // out: the message arrives, but a stranger's receipt does not
 	Rejected         Reason = "rejected"          // out: the peer rejected the last message with not_permitted
@@ -68,7 +69,7 @@ const (
 	PermitValid
 	PermitExpired
 	PermitAhead // it is dated in the future
-	PermitVoid  // its issuer has replaced the signing key
+	PermitVoid  // its issuer's signing key was replaced, or has expired
 )
 
 // InvalidPermit returns the condition of a stored permit that does not verify at now.
@@ -98,16 +99,18 @@ const (
 
 // Facts is what [Decide] needs to know.
 type Facts struct {
-	Stage     Stage
-	Peer      string // the ACE ID
-	State     admission.State
-	KeyEnded  bool   // this identity has no valid signing key
-	Held      Permit // the peer's permit for this identity
-	Issued    Permit // this identity's permit for the peer
-	PeerAway  bool   // a lookup has just found no usable descriptor
-	Described bool   // a descriptor of the peer is stored
-	Rejected  bool   // the peer has rejected a message with not_permitted, and accepted none since
-	Feature   Obstacle
+	Stage        Stage
+	Peer         string // the ACE ID
+	State        admission.State
+	KeyEnded     bool   // this identity has no valid signing key
+	Held         Permit // the peer's permit for this identity
+	Issued       Permit // this identity's permit for the peer
+	PeerAway     bool   // a lookup has just found no usable descriptor
+	Described    bool   // a descriptor of the peer is stored
+	Usable       bool   // packets may be encrypted to that descriptor
+	PeerKeyEnded bool   // the last known signing key of the peer has expired
+	Rejected     bool   // the peer has rejected a message with not_permitted, and accepted none since
+	Feature      Obstacle
 
 	// The other facts matter only while the contact is incomplete.
 
@@ -173,6 +176,12 @@ func (f Facts) hasLapsed() bool {
 
 func (f Facts) resumes() bool { return f.hasLapsed() && !f.GivenUp }
 
+// lacksPeerKey reports whether a contact must renew its signing key. After a whole permit's
+// lifetime without news, only a failed lookup says that it has not done so.
+func (f Facts) lacksPeerKey() bool {
+	return f.PeerKeyEnded && f.resumes() && (f.Held == PermitVoid || f.PeerAway)
+}
+
 func (f Facts) outgoing() Reason {
 	switch {
 	case f.KeyEnded && (f.Held != PermitAhead || f.Stage == Attempt): // a slow clock invalidates the key too
@@ -187,6 +196,8 @@ func (f Facts) outgoing() Reason {
 		return ""
 	case f.Held == PermitAhead:
 		return ClockBehind
+	case f.lacksPeerKey():
+		return PeerKeyEnded
 	case f.Feature.Reason != "":
 		return Reason(f.Feature.Reason)
 	case f.Held == PermitValid:

@@ -92,6 +92,11 @@ func (d Decision) Advice(peer, self string) advice.Advice {
 			thePeer.Must("to send it now, the peer must run", "permit", "renew", self),
 			wait)
 
+	case PeerKeyEnded:
+		return advice.New("the last known signing key of this peer has expired",
+			thePeer.Must("unless it has a new one, the peer must run", "identity", "delegate"),
+			you.Must("wait for its new permit", "wait", "contact", peer))
+
 	case GivenUp:
 		return advice.New("the contact has lapsed and no longer resumes by itself", askForLink...)
 
@@ -106,7 +111,7 @@ func (d Decision) Advice(peer, self string) advice.Advice {
 			you.Must("then write again", "send", peer, "TEXT"))
 
 	case PeerAway:
-		return advice.New("this peer has probably been offline for more than a week; your messages are retried until they expire",
+		return advice.New("this peer has probably been offline for more than a week; otherwise "+whyMissing,
 			thePeer.Must("the peer must run", "pull"))
 
 	case PeerUnknown:

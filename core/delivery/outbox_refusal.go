@@ -1,0 +1,80 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ace-toolkit/ace/core/descriptor"
+	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/internal/peers"
+	"github.com/ace-toolkit/ace/core/internal/relayerr"
+	"github.com/ace-toolkit/ace/internal/proto/access"
+	"github.com/ace-toolkit/ace/internal/sys/progress"
+)
+
+// refusalLookupTimeout limits a lookup that only explains a refusal.
+const refusalLookupTimeout = 10 * time.Second
+
+// noteFailures finds out what the codes of the relays' failures do not say. A relay answers
+// not_permitted for an unknown recipient, a void permit and a block alike (07#send). A lookup
+// separates them, but only if it follows at once: a peer who has published since would seem to
+// have blocked this identity.
+func (n *Node) noteFailures(ctx context.Context, attempts []*attempt) {
+	type way struct{ relay, peer string }
+	lookedUp := map[way]access.Note{}
+
+	for _, a := range attempts {
+		if len(a.Failures) == 0 {
+			continue
+		}
+
+		a.notes = map[string]access.Note{}
+		for _, f := range a.Failures {
+			switch {
+			case errors.Is(f.Err, relayerr.ErrFull):
+				a.notes[f.Relay] = access.StoreFull
+			case errors.Is(f.Err, relayerr.ErrBanned):
+				a.notes[f.Relay] = access.Banned
+			case errors.Is(f.Err, fault.NotPermitted):
+				key := way{f.Relay, a.peer.ID}
+				if _, done := lookedUp[key]; !done {
+					lookedUp[key] = n.lookUpRefused(ctx, f.Relay, a.peer, a.now)
+				}
+				a.notes[f.Relay] = lookedUp[key]
+			}
+		}
+	}
+}
+
+// lookUpRefused asks a relay for the peer whose packet it has refused, and pins the result. It
+// returns "" if the answer says nothing about the cause.
+func (n *Node) lookUpRefused(ctx context.Context, relay string, p peers.Peer, now int64) access.Note {
+	ctx, cancel := progress.WithTimeout(ctx, refusalLookupTimeout)
+	defer cancel()
+
+	published, err := n.net.Lookup(ctx, relay, p.ID)
+	if errors.Is(err, fault.UnknownPeer) {
+		return access.PeerMissing
+	}
+	if err != nil {
+		return ""
+	}
+
+	found, err := n.peers.AdoptFound(ctx, p, published, now)
+	if err != nil {
+		return ""
+	}
+	served, err := descriptor.DecodeStored(published.Canonical())
+	if err != nil {
+		return ""
+	}
+
+	switch {
+	case served.KELEnd() != found.Pin.LastHash():
+		return access.PeerMissing
+	case found.Pin.LastHash() != p.Pin.LastHash():
+		return access.NewKeys
+	}
+	return access.PeerServed
+}
