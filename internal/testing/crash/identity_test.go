@@ -148,7 +148,7 @@ func TestIdentityKilled(t *testing.T) {
 	}{
 		{"delegate", []string{"identity", "delegate", "--no-publish"}, 4, "", failpoint.IdentityPlaces()[2:]},
 		{"rotate", []string{"identity", "rotate", "--no-publish", "--yes"}, 5, "-2", failpoint.IdentityPlaces()},
-		{"recover", []string{"identity", "recover", "--no-publish", "--yes", "--next-root"}, 3, "-2", failpoint.IdentityPlaces()},
+		{"recover", []string{"identity", "recover", "--no-publish", "--yes", "--next-root"}, 4, "-2", failpoint.IdentityPlaces()},
 	} {
 		if !testsize.Full() && c.name != "rotate" {
 			continue // rotate reaches every failpoint
