@@ -147,8 +147,7 @@ func (w *world) checkDeliveredCopy(m *message, to *person) {
 
 // checkFailedCopy checks that a failure, which the author sees, has a cause.
 func (w *world) checkFailedCopy(m *message, to *person, sent progress) {
-	pair := w.events.by(m.author, to)
-	later := pair.since(m.step)
+	later := w.events.by(m.author, to).since(m.step)
 
 	// The text of a post waits for 90 days, which is longer than any absence in a journey.
 	expiredEarly := sent.state == "expired" && (m.room == "" || m.isFile)
@@ -157,16 +156,12 @@ func (w *world) checkFailedCopy(m *message, to *person, sent progress) {
 	needsNewMessage := m.isFile || stoppedBy.undoing(m.approvedAt).any()
 	retryHint := regexp.MustCompile(`ace outbox retry .*` + m.id[:8])
 
-	recentRecoveries := pair.of(recovery).where(func(e *event) bool { return e.at > m.at-retryDays*day && e.at < m.at+retryDays*day })
-
 	switch {
 	case w.lackedMembership(m, to):
 		w.excuse(membershipEnded, to, m.word)
 	case expiredEarly && later.of(absence, offline).days() >= retryDays-1:
 		to.checkToldOfGap(m)
 		w.excuse(expiredWhileAway, to, m.word)
-	case expiredEarly && recentRecoveries.any():
-		w.excuse(expiredAfterRecovery, to, m.word)
 	case expiredEarly && w.lacksIntroducer(m, to):
 		w.excuse(noIntroducer, to, m.word)
 	case needsNewMessage && m.author.wasWarned(stoppedBy, notSentAgain):

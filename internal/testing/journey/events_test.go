@@ -17,7 +17,6 @@ const (
 	wrongClock cause = "wrong clock"   // the clock of who is changed
 	kill       cause = "kill"          // a command of who is interrupted
 	keyChange  cause = "key change"    // who changes its keys or relays
-	recovery   cause = "recovery"      // who uses its recovery key
 	quarantine cause = "quarantine"    // who quarantines the messages of other
 	endContact cause = "ended contact" // who blocks or revokes other; it lasts until they are contacts again
 	departure  cause = "departure"     // who leaves a room or is removed; it lasts until who is a member again

@@ -19,7 +19,6 @@ const (
 	contactEnded
 	membershipEnded
 	expiredWhileAway
-	expiredAfterRecovery
 	noIntroducer
 	roomNotInBackup
 	joinExpired
@@ -50,7 +49,6 @@ var exceptionTexts = [exceptionCount]string{
 	contactEnded:          "arrival: the author or the reader has blocked or revoked the other",
 	membershipEnded:       "arrival: the author or the reader has left the room that the message needs",
 	expiredWhileAway:      "arrival: a private message or file has expired while one side was away or offline",
-	expiredAfterRecovery:  "arrival: a private message or file has expired before a recovery was noticed",
 	noIntroducer:          "arrival: no member can introduce the author and the reader",
 	roomNotInBackup:       "membership: a member has restored a backup from before its join",
 	joinExpired:           "membership: a newcomer was away until the owner's answer had expired",

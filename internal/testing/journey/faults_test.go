@@ -81,7 +81,7 @@ func faultActions() [][]*action {
 		{line: "{who}$ ace identity move <{relay}> --yes", weight: 1, cause: keyChange, run: changeKeys},
 		{line: "{who}$ ace identity relay add <{relay}> && ace identity relay list", weight: 1},
 		{line: "{who}$ ace identity relay remove <{relay}> --yes", weight: 1, cause: keyChange},
-		{line: "{who}$ ace identity recover --next-root ~/.config/ace-recovery/default.next-root --new-next-root-out ~/next.key --yes", weight: 1, cause: recovery, run: changeKeys},
+		{line: "{who}$ ace identity recover --next-root ~/.config/ace-recovery/default.next-root --new-next-root-out ~/next.key --yes", weight: 1, cause: keyChange, run: changeKeys},
 	}}
 }
 

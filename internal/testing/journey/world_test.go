@@ -162,7 +162,7 @@ func (w *world) finish() {
 	}
 	p.compareViews("team")
 	for _, other := range w.people {
-		if other == p || w.events.of(absence, restore, keyChange, recovery).by(other).any() {
+		if other == p || w.events.of(absence, restore, keyChange).by(other).any() {
 			other.followDoctor()
 		}
 	}
@@ -170,7 +170,7 @@ func (w *world) finish() {
 
 // settle lets everybody run ace at growing intervals, until the promises that need time hold.
 func (w *world) settle() {
-	// A peer may need a week to notice a recovery (06#receive-pipeline step 3). A file then needs more rounds.
+	// A private message that cannot arrive expires after a week.
 	pauses := []int64{2 * minute, 2 * hour, day, 2 * day, 5 * day, 2 * minute}
 	if w.events.of(endContact, departure).any() { // a withdrawal counts as unconfirmed after 30 days
 		pauses = append(pauses, slices.Repeat([]int64{6 * day}, 5)...)
