@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"encoding"
 	"errors"
@@ -52,33 +51,50 @@ type download struct {
 	reportedAt time.Time
 
 	mu     sync.Mutex
-	hashed int64  // parts
-	digest []byte // its state after them
+	hashed int64  // the number of hashed parts
+	digest []byte // the state of the hash after those parts
 }
 
-// run makes the attempt, and reports whether the file needs no other.
+// run makes the attempt, and reports whether the file needs no further attempt.
 func (d *download) run(ctx context.Context) (finished bool) {
-	err := d.load(ctx)
-	if err == nil && d.file.State == store.FileOpen {
-		err = d.receive(ctx)
-	}
-	switch {
-	case errors.Is(err, errUnwanted):
+	err := d.receiveAndAnswer(ctx)
+	if err == nil || errors.Is(err, errUnwanted) {
 		return true
-	case err == nil:
-		err = d.sendOutcome(ctx)
-		d.n.features.WantTurn() // a contact may have lasted only for this file
 	}
-	return err == nil || ctx.Err() == nil && d.fail(ctx, err)
+	if ctx.Err() != nil {
+		return false
+	}
+	return d.fail(ctx, err)
 }
 
+// receiveAndAnswer receives the file unless an earlier attempt has, and sends its receipt.
+func (d *download) receiveAndAnswer(ctx context.Context) error {
+	if err := d.load(ctx); err != nil {
+		return err
+	}
+	if d.file.State == store.FileOpen {
+		if err := d.receive(ctx); err != nil {
+			return err
+		}
+	}
+
+	err := d.sendOutcome(ctx)
+	d.n.features.WantTurn() // a contact may have lasted only for this file
+	return err
+}
+
+// load reads d.file. It fails with errUnwanted if neither a download nor a receipt is due.
 func (d *download) load(ctx context.Context) error {
 	return d.n.store.View(ctx, func(tx *store.Tx) (err error) {
 		var found bool
-		if d.file, found, err = tx.ReceivedFile(d.Peer, d.MessageID); err == nil && (!found || d.file.DueAt == 0) {
+		d.file, found, err = tx.ReceivedFile(d.Peer, d.MessageID)
+		if err != nil {
+			return err
+		}
+		if !found || d.file.DueAt == 0 {
 			return errUnwanted
 		}
-		return cmp.Or(err, d.file.Damaged)
+		return d.file.Damaged
 	})
 }
 
@@ -86,19 +102,26 @@ func (d *download) load(ctx context.Context) error {
 // one that is arriving.
 func (d *download) current(tx *store.Tx) (store.File, error) {
 	f, _, err := tx.ReceivedFile(d.Peer, d.MessageID)
-	if err == nil && (f.State != store.FileOpen || f.Blob != d.file.Blob || f.Source == nil) {
-		err = errUnwanted
+	if err != nil {
+		return f, err
 	}
-	return f, err
+
+	stillOffered := f.State == store.FileOpen && f.Source != nil
+	if !stillOffered || f.Blob != d.file.Blob {
+		return f, errUnwanted
+	}
+	return f, nil
 }
 
 // receive fetches the rest of the content, and then delivers or refuses the file.
 func (d *download) receive(ctx context.Context) error {
-	fetch := d.fetch
-	if d.file.Way != transfer.ByUpload {
-		fetch = d.fetchParts
+	var err error
+	if d.file.Way == transfer.ByUpload {
+		err = d.fetch(ctx)
+	} else {
+		err = d.fetchParts(ctx)
 	}
-	err := fetch(ctx)
+
 	var refusal fault.Code
 	switch {
 	case errors.Is(err, store.ErrDiskFull):
@@ -108,28 +131,45 @@ func (d *download) receive(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	if err := d.conclude(context.WithoutCancel(ctx), refusal); err != nil {
+
+	// The outcome is known, so store it even if the caller is stopping.
+	ctx = context.WithoutCancel(ctx)
+	if err := d.conclude(ctx, refusal); err != nil {
 		return err
 	}
-	return d.load(context.WithoutCancel(ctx))
+	return d.load(ctx)
 }
 
 // fetch completes the stored copy and syncs it.
 func (d *download) fetch(ctx context.Context) error {
-	f := d.file
-	d.saved, d.hashed, d.digest = f.Hashed, f.Hashed, f.Hash
-	err := d.n.store.UpdateUnsynced(ctx, func(tx *store.Tx) (err error) { // no copy is created without the write lock
-		if _, err = d.current(tx); err == nil {
-			d.blob, err = d.n.store.OpenBlob(f)
+	d.saved = d.file.Hashed
+	d.hashed = d.file.Hashed
+	d.digest = d.file.Hash
+
+	// Opening the copy may create it, which requires the write lock.
+	err := d.n.store.UpdateUnsynced(ctx, func(tx *store.Tx) (err error) {
+		if _, err := d.current(tx); err != nil {
+			return err
 		}
+		d.blob, err = d.n.store.OpenBlob(d.file)
 		return err
 	})
-	if d.blob != nil {
+	if d.blob != nil { // it is open even if the commit has failed
 		defer d.blob.Close()
 	}
 	if err != nil {
 		return err
 	}
+
+	if err := d.watch(ctx, d.checkpoint, d.stream); err != nil {
+		return err
+	}
+	return d.blob.Sync()
+}
+
+// stream downloads, stores and hashes the content that follows the hashed parts.
+func (d *download) stream(ctx context.Context) error {
+	f := d.file
 	digest, err := resumeDigest(f.Hash)
 	if err != nil {
 		return err
@@ -138,44 +178,59 @@ func (d *download) fetch(ctx context.Context) error {
 	if err != nil {
 		return fault.Wrap(fault.StorageFailed, err)
 	}
-	err = d.watch(ctx, d.checkpoint, func(ctx context.Context) error {
-		r := filestream.Receiver{Cipher: cipher, Copy: d, Size: f.Size, Block: filepart.Size, Digest: digest, Offset: min(f.Hashed*filepart.Size, f.Size)}
-		r.Open = func(offset int64) (io.ReadCloser, error) { return d.open(ctx, offset) }
-		r.Hashed = func(done int64) (err error) {
-			d.mu.Lock()
-			defer d.mu.Unlock()
-			d.hashed = filepart.Count(done)
-			d.digest, err = digest.(encoding.BinaryMarshaler).MarshalBinary()
-			if err != nil {
-				return err
-			}
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			return d.n.store.CheckDiskRoom(min(f.Size-done, filepart.Size))
+
+	onHashed := func(done int64) error {
+		state, err := digest.(encoding.BinaryMarshaler).MarshalBinary()
+		if err != nil {
+			return err
 		}
-		return r.Run()
-	})
-	if err != nil {
-		return err
+
+		d.mu.Lock()
+		d.hashed = filepart.Count(done)
+		d.digest = state
+		d.mu.Unlock()
+
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return d.n.store.CheckDiskRoom(min(f.Size-done, filepart.Size))
 	}
-	return d.blob.Sync()
+
+	receiver := filestream.Receiver{
+		Cipher: cipher,
+		Copy:   d,
+		Size:   f.Size,
+		Block:  filepart.Size,
+		Digest: digest,
+		Offset: min(f.Hashed*filepart.Size, f.Size),
+		Open:   func(offset int64) (io.ReadCloser, error) { return d.open(ctx, offset) },
+		Hashed: onHashed,
+	}
+	return receiver.Run()
 }
 
-// watch runs work, calls checkpoint meanwhile, and reports to the sender when that has saved more.
+// watch runs work and calls checkpoint periodically. When a checkpoint has saved more parts, it
+// reports progress to the sender, at most once per reportInterval.
 func (d *download) watch(ctx context.Context, checkpoint, work func(context.Context) error) error {
 	d.reportedAt = time.Now()
 	reporting, stopReports := context.WithCancel(ctx)
 	defer d.reports.Wait()
 	defer stopReports()
+
 	return whileChecking(ctx, work, func(ctx context.Context) error {
-		before := d.saved
-		err := checkpoint(ctx)
-		if err == nil && d.saved > before && time.Since(d.reportedAt) >= reportInterval {
-			d.reportedAt = time.Now()
-			d.reports.Go(func() { _ = d.answer(reporting, fileoffer.Downloading) }) // the next report replaces a lost one
+		savedBefore := d.saved
+		if err := checkpoint(ctx); err != nil {
+			return err
 		}
-		return err
+
+		reportDue := d.saved > savedBefore && time.Since(d.reportedAt) >= reportInterval
+		if reportDue {
+			d.reportedAt = time.Now()
+			d.reports.Go(func() {
+				_ = d.answer(reporting, fileoffer.Downloading) // the next report replaces a lost one
+			})
+		}
+		return nil
 	})
 }
 
@@ -205,56 +260,75 @@ func (d *download) checkRelay(ctx context.Context, relay string) error {
 	if d.n.isOwnRelay(relay) {
 		return nil
 	}
-	listed := func(p peers.Peer) bool { return p.Usable(d.clock()) && slices.Contains(p.Agent.Relays, relay) }
-	p, err := d.n.peers.View(ctx, d.Peer, d.clock())
-	if err == nil && !listed(p) {
-		p, err = d.n.peers.Refresh(ctx, p, d.clock())
+	listsRelay := func(p peers.Peer) bool {
+		return p.Usable(d.clock()) && slices.Contains(p.Agent.Relays, relay)
 	}
-	if err == nil && !listed(p) { // the sender may have moved
-		return upload.ErrGone
+
+	sender, err := d.n.peers.View(ctx, d.Peer, d.clock())
+	if err != nil {
+		return err
 	}
-	return err
+	if listsRelay(sender) {
+		return nil
+	}
+
+	sender, err = d.n.peers.Refresh(ctx, sender, d.clock())
+	if err != nil {
+		return err
+	}
+	if !listsRelay(sender) {
+		return upload.ErrGone // the sender may have moved
+	}
+	return nil
 }
 
-// checkpoint makes the hashed parts durable and counts them towards the quota.
+// checkpoint makes the hashed parts durable and counts them towards the quota. Even without
+// new parts, it checks that the file is still wanted.
 func (d *download) checkpoint(ctx context.Context) error {
 	d.mu.Lock()
-	hashed, digest := d.hashed, d.digest
+	hashed := d.hashed
+	digest := d.digest
 	d.mu.Unlock()
+
 	if hashed == d.saved {
 		return d.n.store.View(ctx, func(tx *store.Tx) error {
 			_, err := d.current(tx)
 			return err
 		})
 	}
+
 	if err := d.blob.Sync(); err != nil {
 		return err
 	}
 	d.saved = hashed
 	progress.Report(ctx, checkpointInterval)
+
 	return d.n.store.UpdateUnsynced(ctx, func(tx *store.Tx) error {
 		f, err := d.current(tx)
-		if err == nil {
-			err = d.advance(tx, &f, hashed, digest)
+		if err != nil {
+			return err
 		}
-		return err
+		return d.advance(tx, &f, hashed, digest)
 	})
 }
 
 // advance saves that the first parts of f are stored. It fails with [store.ErrDiskFull] if
 // they exceed the quota.
 func (d *download) advance(tx *store.Tx, f *store.File, hashed int64, digest []byte) error {
-	before := f.Done()
+	bytesBefore := f.Done()
 	for part := f.Hashed; part < hashed; part++ {
 		f.Add(part, d.clock())
 	}
-	f.Hashed, f.Hash = hashed, digest
+	f.Hashed = hashed
+	f.Hash = digest
+
 	quota, _, err := d.incoming(*f).fileQuota(tx)
-	if more := f.Done() - before; err == nil && more > 0 && !quota.Fits(more) {
-		err = store.ErrDiskFull
-	}
 	if err != nil {
 		return err
+	}
+	added := f.Done() - bytesBefore
+	if added > 0 && !quota.Fits(added) {
+		return store.ErrDiskFull
 	}
 	return tx.SaveFile(*f)
 }
@@ -264,7 +338,8 @@ func (d *download) advance(tx *store.Tx, f *store.File, hashed int64, digest []b
 func (d *download) incoming(f store.File) *incoming {
 	body, _ := wire.Parse(f.Body, wire.MaxJSONDepth) // it was checked on arrival
 	return &incoming{
-		n: d.n, now: d.clock(),
+		n:       d.n,
+		now:     d.clock(),
 		packet:  &packet.Packet{From: f.Peer, To: d.n.id.ACEID(), MessageID: f.MessageID, Timestamp: f.Source.SentAt},
 		content: &packet.Content{Type: file.ID, ThreadID: f.Source.ThreadID, Body: body},
 	}
@@ -274,60 +349,88 @@ func (d *download) incoming(f store.File) *incoming {
 // receipt stays due in the same transaction.
 func (d *download) conclude(ctx context.Context, refusal fault.Code) error {
 	var in *incoming
-	var judged error
+	var postponed error
 	err := d.n.store.Update(ctx, func(tx *store.Tx) error {
 		f, err := d.current(tx)
 		if err != nil {
 			return err
 		}
-		if in = d.incoming(f); refusal == "" {
-			if err = d.advance(tx, &f, d.hashed, d.digest); errors.Is(err, store.ErrDiskFull) {
-				refusal = file.NoSpace
-			} else if err != nil {
-				return err
-			}
-		}
-		if refusal != "" {
-			judged = refuseFile(tx, f, refusal)
-		} else {
-			judged = in.withNewCache(func(tx *store.Tx) error { return in.deliverDownload(tx, f) })(tx)
-		}
-		switch s, stopped := errors.AsType[*stop](judged); {
-		case stopped && s.outcome == Rejected:
-			if _, err := d.current(tx); err == nil { // a profile rule has rejected the message
-				if err := discardFile(tx, f, fault.CodeOf(s.cause)); err != nil {
-					return err
-				}
-			}
-			in.result.Outcome, in.result.Code = Rejected, fault.CodeOf(s.cause)
-			in.result.MessageID, in.result.From = d.MessageID, d.Peer
-			if err := noteResult(tx, in.result, in.now); err != nil {
-				return err
-			}
-			return tx.Uploads().SetDownloadDue(d.Peer, d.MessageID, in.now)
-		case stopped: // the inbox is full; the content stays
+		in = d.incoming(f)
+
+		verdict := d.deliverOrRefuse(tx, in, &f, refusal)
+		in.result.MessageID = d.MessageID
+		in.result.From = d.Peer
+
+		stopped, isStop := errors.AsType[*stop](verdict)
+		switch {
+		case verdict == nil:
+			in.result.Outcome = Delivered
+			return nil
+		case !isStop:
+			return verdict
+		case stopped.outcome == Rejected:
+			return d.recordRejection(tx, in, f, fault.CodeOf(stopped.cause))
+		default: // the inbox is full, so commit the content for a later attempt
+			postponed = verdict
 			return nil
 		}
-		in.result.Outcome, in.result.MessageID, in.result.From = Delivered, d.MessageID, d.Peer
-		return judged
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case in.result.Outcome == "":
-		return judged
 	}
+	if in.result.Outcome == "" {
+		return postponed
+	}
+
 	d.result = &in.result
-	_ = d.n.store.SweepFiles(ctx) // the copy of a refused file stays listed
+	_ = d.n.store.SweepFiles(ctx) // after a failure, the copy of a refused file stays listed for the next sweep
 	return nil
+}
+
+// deliverOrRefuse saves the last parts of f and delivers its message. It refuses the file instead
+// if refusal is set or the quota is exceeded. Its result is that of a step of the pipeline.
+func (d *download) deliverOrRefuse(tx *store.Tx, in *incoming, f *store.File, refusal fault.Code) error {
+	if refusal != "" {
+		return refuseFile(tx, *f, refusal)
+	}
+
+	err := d.advance(tx, f, d.hashed, d.digest)
+	if errors.Is(err, store.ErrDiskFull) {
+		return refuseFile(tx, *f, file.NoSpace)
+	}
+	if err != nil {
+		return err
+	}
+
+	deliver := in.withNewCache(func(tx *store.Tx) error { return in.deliverDownload(tx, *f) })
+	return deliver(tx)
+}
+
+// recordRejection records that the file's message is rejected, and makes its receipt due.
+func (d *download) recordRejection(tx *store.Tx, in *incoming, f store.File, code fault.Code) error {
+	// The file is still open if it was a profile rule that rejected the message.
+	if _, err := d.current(tx); err == nil {
+		if err := discardFile(tx, f, code); err != nil {
+			return err
+		}
+	}
+
+	in.result.Outcome = Rejected
+	in.result.Code = code
+	if err := noteResult(tx, in.result, in.now); err != nil {
+		return err
+	}
+	return tx.Uploads().SetDownloadDue(d.Peer, d.MessageID, in.now)
 }
 
 // deliverDownload delivers the message of a file whose content is stored.
 func (in *incoming) deliverDownload(tx *store.Tx, f store.File) (err error) {
-	if in.sender, err = in.loadPeer(tx); err != nil {
+	in.sender, err = in.loadPeer(tx)
+	if err != nil {
 		return err
 	}
 	in.state = in.sender.Pin
+
 	info, err := file.Decode(in.content.Body)
 	if err != nil {
 		return refuseFile(tx, f, file.PartsLost)
@@ -335,9 +438,14 @@ func (in *incoming) deliverDownload(tx *store.Tx, f store.File) (err error) {
 	if err := in.deliverFile(tx, f, info); err != nil {
 		return err
 	}
+
 	// The offer was within the horizon when it arrived. Beyond it, repeats are dropped anyway.
-	if verdict, err := in.cache.seen.judge(in.seen()); err != nil || verdict != VerdictNew {
+	verdict, err := in.cache.seen.judge(in.seen())
+	if err != nil {
 		return err
+	}
+	if verdict != VerdictNew {
+		return nil
 	}
 	return in.cache.seen.commit(in.seen(), in.now)
 }
@@ -346,69 +454,107 @@ func (in *incoming) deliverDownload(tx *store.Tx, f store.File) (err error) {
 func (d *download) sendOutcome(ctx context.Context) error {
 	graceful, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(lastReceiptGrace, cancel) })()
+	stopWatching := context.AfterFunc(ctx, func() { time.AfterFunc(lastReceiptGrace, cancel) })
+	defer stopWatching()
+
 	var code fault.Code
 	if d.file.State != store.FileComplete {
-		code = fault.Code(d.file.State)
+		code = fault.Code(d.file.State) // the state of a refused file is its code
 	}
 	if err := d.answer(graceful, code); err != nil {
 		return err
 	}
-	return d.n.store.UpdateUnsynced(context.WithoutCancel(ctx), func(tx *store.Tx) error { return tx.Uploads().SetDownloadDue(d.Peer, d.MessageID, 0) })
+
+	return d.n.store.UpdateUnsynced(context.WithoutCancel(ctx), func(tx *store.Tx) error {
+		return tx.Uploads().SetDownloadDue(d.Peer, d.MessageID, 0)
+	})
 }
 
 // answer sends a receipt for the file's message: rejected with a code, or else delivered.
 // It fails only if another attempt may succeed.
 func (d *download) answer(ctx context.Context, code fault.Code) error {
-	r := &outgoingReceipt{to: peers.Peer{ID: d.Peer}, body: ReceiptBody{MessageID: d.MessageID, Outcome: OutcomeDelivered}, now: d.clock(), waited: true}
+	body := ReceiptBody{MessageID: d.MessageID, Outcome: OutcomeDelivered}
 	if code != "" {
-		r.body.Outcome, r.body.Code = OutcomeRejected, string(code)
+		body.Outcome = OutcomeRejected
+		body.Code = string(code)
 	}
-	d.n.sendReceipts(ctx, r)
-	return receiptFailure(ctx, r.Err)
+
+	receipt := &outgoingReceipt{to: peers.Peer{ID: d.Peer}, body: body, now: d.clock(), waited: true}
+	d.n.sendReceipts(ctx, receipt)
+	return receiptFailure(ctx, receipt.Err)
 }
 
 // fail tells the sender what it can do about a failure, and schedules the next attempt. It
 // reports whether the file now waits for the sender.
 func (d *download) fail(ctx context.Context, cause error) (waits bool) {
-	failures, offers := 1, int64(0)
-	if s := d.file.Source; s != nil && d.moved.Load() {
-		offers = s.Offers
-	} else if s != nil {
-		failures, offers = s.Failures+1, s.Offers
+	failures := 1 // in a row, without progress
+	if d.file.Source != nil && !d.moved.Load() {
+		failures += d.file.Source.Failures
 	}
 	askForParts, delay := transfer.AfterFailure(failures)
-	_, held := errors.AsType[*stop](cause)
+
+	_, inboxFull := errors.AsType[*stop](cause)
+	storeFailed := errors.Is(cause, fault.StorageFailed) || errors.Is(cause, fault.LockBusy)
+	onlyReceiptFailed := d.file.State != store.FileOpen
+	permanent := !isTransient(cause)
+
 	var code fault.Code
 	switch {
-	case d.file.State != store.FileOpen, held, errors.Is(cause, fault.StorageFailed), errors.Is(cause, fault.LockBusy):
-		if d.file.Source == nil { // the sender's retry gets the receipt
-			delay = 0
+	case onlyReceiptFailed, inboxFull, storeFailed: // the sender cannot help
+		if d.file.Source == nil {
+			delay = 0 // the sender's retry gets the receipt
 		}
 	case errors.Is(cause, upload.ErrGone):
 		code = fileoffer.Gone
-	case errors.Is(cause, filestream.ErrForged), !isTransient(cause), askForParts:
+	case errors.Is(cause, filestream.ErrForged), permanent, askForParts:
 		code = fileoffer.Failed
 	}
-	if waits = code != "" && d.answer(ctx, code) == nil && (code == fileoffer.Gone || !isTransient(cause)); waits {
+
+	if code != "" {
+		answerErr := d.answer(ctx, code)
+		retryIsUseless := code == fileoffer.Gone || permanent
+		waits = answerErr == nil && retryIsUseless
+	}
+	if waits {
 		delay = 0
 	}
+
 	err := d.n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error {
-		f, _, err := tx.ReceivedFile(d.Peer, d.MessageID)
-		if err != nil || f.DueAt == 0 || f.Source != nil && f.Source.Offers != offers { // a new offer is due at once
-			return err
-		}
-		if f.Source != nil {
-			f.Source.Failures, f.Source.Gone = failures, code == fileoffer.Gone
-			err = tx.SaveFile(f)
-		}
-		if delay > 0 {
-			delay += d.clock()
-		}
-		if err != nil {
-			return err
-		}
-		return tx.Uploads().SetDownloadDue(d.Peer, d.MessageID, delay)
+		return d.recordFailure(tx, failures, code, delay)
 	})
-	return waits && err == nil
+	return err == nil && waits
+}
+
+// recordFailure saves the number of failures, and schedules the next attempt in delay seconds.
+// A delay of 0 schedules none.
+func (d *download) recordFailure(tx *store.Tx, failures int, code fault.Code, delay int64) error {
+	f, _, err := tx.ReceivedFile(d.Peer, d.MessageID)
+	if err != nil {
+		return err
+	}
+	if f.DueAt == 0 {
+		return nil
+	}
+
+	if f.Source != nil {
+		var knownOffers int64
+		if d.file.Source != nil {
+			knownOffers = d.file.Source.Offers
+		}
+		if f.Source.Offers != knownOffers {
+			return nil // a new offer has arrived, which stays due at once
+		}
+
+		f.Source.Failures = failures
+		f.Source.Gone = code == fileoffer.Gone
+		if err := tx.SaveFile(f); err != nil {
+			return err
+		}
+	}
+
+	var dueAt int64
+	if delay > 0 {
+		dueAt = d.clock() + delay
+	}
+	return tx.Uploads().SetDownloadDue(d.Peer, d.MessageID, dueAt)
 }

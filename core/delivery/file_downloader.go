@@ -10,7 +10,8 @@ import (
 
 const (
 	// The number of concurrent downloads, in all and from one peer. Each holds 1.6 MiB.
-	maxDownloads, maxPeerDownloads = 8, 2
+	maxDownloads     = 8
+	maxPeerDownloads = 2
 	// shortDelaySeconds is the longest pause after a failure that [downloader.Drain] skips.
 	shortDelaySeconds = 60
 )
@@ -48,8 +49,13 @@ type downloadEnd struct {
 // file that it has delivered or refused.
 func (u uploads) Downloader(on func(Result)) *downloader {
 	return &downloader{
-		n: u.n, clock: u.clock, on: on, ended: make(chan downloadEnd, maxDownloads),
-		running: map[downloadKey]bool{}, last: map[downloadKey]time.Time{}, failing: map[string]bool{},
+		n:       u.n,
+		clock:   u.clock,
+		on:      on,
+		running: map[downloadKey]bool{},
+		ended:   make(chan downloadEnd, maxDownloads),
+		last:    map[downloadKey]time.Time{},
+		failing: map[string]bool{},
 	}
 }
 
@@ -57,28 +63,19 @@ func (u uploads) Downloader(on func(Result)) *downloader {
 func (d *downloader) Follow(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer d.wait(cancel)
+
 	for ctx.Err() == nil {
-		var tick <-chan time.Time
-		now, pause := d.clock(), int64(0)
-		err := d.start(ctx, func(file transfer.Pending) bool {
-			left := file.DueAt - now
-			if left > store.LongestDelay { // the clock was set back
-				left = 0
-			}
-			if time.Since(d.last[downloadKey{file.Peer, file.MessageID}]) < time.Second {
-				left = max(left, 1)
-			}
-			if left > 0 && (pause == 0 || left < pause) {
-				pause = left
-			}
-			return left <= 0
-		})
+		var retry <-chan time.Time
+		pause, err := d.startDue(ctx)
 		if err != nil || pause > 0 {
-			tick = time.After(time.Duration(min(max(pause, 1), shortDelaySeconds)) * time.Second) // timers stop while a machine sleeps
+			// The wait is short, because timers stop while a machine sleeps.
+			seconds := min(max(pause, 1), shortDelaySeconds)
+			retry = time.After(time.Duration(seconds) * time.Second)
 		}
+
 		select {
 		case <-ctx.Done():
-		case <-tick:
+		case <-retry:
 		case <-d.n.downloadWork:
 			// The offer's transaction may still be open. Taking the writer waits for it.
 			_ = d.n.store.UpdateUnsynced(ctx, func(*store.Tx) error { return nil })
@@ -86,6 +83,36 @@ func (d *downloader) Follow(ctx context.Context) {
 			d.finish(end)
 		}
 	}
+}
+
+// startDue starts the downloads that are due. It returns the seconds until the next one that has
+// a free slot is due, or 0 if there is none.
+func (d *downloader) startDue(ctx context.Context) (pause int64, err error) {
+	now := d.clock()
+	err = d.start(ctx, func(file transfer.Pending) bool {
+		left := secondsUntilDownload(file, now)
+		justFailed := time.Since(d.last[downloadKey{file.Peer, file.MessageID}]) < time.Second
+		if justFailed {
+			left = max(left, 1)
+		}
+		if left <= 0 {
+			return true
+		}
+
+		if pause == 0 || left < pause {
+			pause = left
+		}
+		return false
+	})
+	return pause, err
+}
+
+func secondsUntilDownload(file transfer.Pending, now int64) int64 {
+	left := file.DueAt - now
+	if left > store.LongestDelay {
+		return 0 // the clock was set back
+	}
+	return left
 }
 
 // Drain attempts the pending files and returns. It starts no more files of a peer after one
@@ -96,15 +123,20 @@ func (d *downloader) Drain(ctx context.Context, interval time.Duration, meanwhil
 	defer d.wait(cancel)
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
+
 	for {
 		now := d.clock()
 		err := d.start(working, func(file transfer.Pending) bool {
-			left := file.DueAt - now
-			return !d.failing[file.Peer] && (left <= shortDelaySeconds || left > store.LongestDelay)
+			dueSoon := secondsUntilDownload(file, now) <= shortDelaySeconds
+			return dueSoon && !d.failing[file.Peer]
 		})
-		if err != nil || len(d.running) == 0 {
+		if err != nil {
 			return err
 		}
+		if len(d.running) == 0 {
+			return nil
+		}
+
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -122,39 +154,53 @@ func (d *downloader) start(ctx context.Context, due func(transfer.Pending) bool)
 	if !ok {
 		return nil
 	}
+
 	var pending []transfer.Pending
 	err := d.n.store.View(ctx, func(tx *store.Tx) (err error) {
 		pending, err = tx.Uploads().Downloads()
 		return err
 	})
+	if err != nil {
+		return err
+	}
 	if len(pending) == 0 {
 		clear(d.last)
 	}
-	ofPeer := map[string]int{}
+
+	runningByPeer := map[string]int{}
 	for key := range d.running {
-		ofPeer[key.peer]++
+		runningByPeer[key.peer]++
 	}
+
 	for _, file := range pending {
 		key := downloadKey{file.Peer, file.MessageID}
-		if d.running[key] || len(d.running) == maxDownloads || ofPeer[file.Peer] == maxPeerDownloads || !due(file) {
+		hasSlot := len(d.running) < maxDownloads && runningByPeer[file.Peer] < maxPeerDownloads
+		if d.running[key] || !hasSlot {
 			continue
 		}
+		if !due(file) {
+			continue
+		}
+
 		d.running[key] = true
-		ofPeer[file.Peer]++
+		runningByPeer[file.Peer]++
 		go func() {
 			attempt := &download{n: d.n, net: net, clock: d.clock, Pending: file}
 			finished := attempt.run(ctx)
-			d.ended <- downloadEnd{key, finished, attempt.result}
+			d.ended <- downloadEnd{downloadKey: key, finished: finished, result: attempt.result}
 		}()
 	}
-	return err
+	return nil
 }
 
+// finish frees the slot of an attempt that has returned, and reports its result.
 func (d *downloader) finish(end downloadEnd) {
 	delete(d.running, end.downloadKey)
 	if !end.finished {
-		d.last[end.downloadKey], d.failing[end.peer] = time.Now(), true
+		d.last[end.downloadKey] = time.Now()
+		d.failing[end.peer] = true
 	}
+
 	if end.result != nil {
 		d.on(*end.result)
 	}
@@ -162,16 +208,20 @@ func (d *downloader) finish(end downloadEnd) {
 
 // wait cancels the running attempts and reports their results.
 func (d *downloader) wait(cancel func()) {
-	for cancel(); len(d.running) > 0; {
+	cancel()
+	for len(d.running) > 0 {
 		d.finish(<-d.ended)
 	}
 }
 
-// ReportCancelled tells the sender of an offered file that the owner has cancelled it. After
-// a failure, the next [downloader] or the sender's retry does.
+// ReportCancelled tells the sender of an offered file that the owner has cancelled it. If that
+// fails, the next [downloader] sends the receipt, or the sender's retry gets it.
 func (u uploads) ReportCancelled(ctx context.Context, peer, id string) {
 	d := &download{n: u.n, clock: u.clock, Pending: transfer.Pending{Peer: peer, MessageID: id}}
-	if d.load(ctx) == nil && d.file.State != store.FileOpen {
+	if err := d.load(ctx); err != nil {
+		return
+	}
+	if d.file.State != store.FileOpen {
 		_ = d.sendOutcome(ctx)
 	}
 }

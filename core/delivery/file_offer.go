@@ -18,69 +18,101 @@ import (
 // The message of an uploaded file travels as an offer, which has the message's ID and adds
 // the place and the key. Both sides store only the message, so the key is never shown.
 
-// contentToSend returns the content for a packet of an outbox entry.
+// contentToSend returns the content for a packet of an outbox entry. That is the stored content,
+// or an offer if the entry is the message of an uploaded file.
 func (n *Node) contentToSend(ctx context.Context, e store.OutboxEntry) (packet.Content, error) {
-	c, err := StoredContent(e)
-	if err != nil || e.Type != file.ID {
-		return c, err
+	stored, err := StoredContent(e)
+	if err != nil {
+		return stored, err
 	}
+	if e.Type != file.ID {
+		return stored, nil
+	}
+
 	var f store.File
 	err = n.store.View(ctx, func(tx *store.Tx) (err error) {
 		f, _, err = tx.SentFile(e.Peer, e.MessageID)
 		return err
 	})
-	if err != nil || !isOffered(f) {
-		return c, err
-	}
-	info, err := file.Decode(c.Body)
 	if err != nil {
-		return c, err
+		return stored, err
 	}
-	offer, err := n.files.fileContent(fileoffer.ID, fileoffer.Offer{File: info, Relay: f.Source.Relay, UploadID: f.Source.UploadID, Key: f.Key}.Body())
-	offer.ThreadID = c.ThreadID
-	return offer, err
+	if !isOffered(f) {
+		return stored, nil
+	}
+
+	info, err := file.Decode(stored.Body)
+	if err != nil {
+		return stored, err
+	}
+	offer := fileoffer.Offer{File: info, Relay: f.Source.Relay, UploadID: f.Source.UploadID, Key: f.Key}
+	content, err := n.files.fileContent(fileoffer.ID, offer.Body())
+	if err != nil {
+		return content, err
+	}
+	content.ThreadID = stored.ThreadID
+	return content, nil
 }
 
 // decodeOffer decodes an offer, and replaces the packet's content with the file's message.
-func (in *incoming) decodeOffer() (p filePacket, err error) {
-	if p.offer, err = fileoffer.Decode(in.content.Body); err != nil {
-		return p, err
+func (in *incoming) decodeOffer() (filePacket, error) {
+	offer, err := fileoffer.Decode(in.content.Body)
+	if err != nil {
+		return filePacket{}, err
 	}
-	p.Kind, p.fileID, p.Size, p.info = transfer.Offer, in.packet.MessageID, p.offer.File.Size, p.offer.File
+
 	message := *in.content
-	message.Type, message.Body = file.ID, p.info.Body()
+	message.Type = file.ID
+	message.Body = offer.File.Body()
 	in.content = &message
-	return p, nil
+
+	return filePacket{
+		Packet: transfer.Packet{Kind: transfer.Offer, Size: offer.File.Size},
+		fileID: in.packet.MessageID,
+		info:   offer.File,
+		offer:  offer,
+	}, nil
 }
 
 // queueDownload records an offer. The download runs outside the pipeline, so the packet is
 // answered like any message that lacks its content.
 func (in *incoming) queueDownload(tx *store.Tx, f store.File, p filePacket) error {
 	switch {
-	case f.Way == transfer.ByUpload:
+	case f.Way == transfer.ByUpload: // an earlier offer has prepared the copy
 	case f.Parts > 0: // the parts are confirmed, so the download adds only the others
 		if f.Source == nil {
 			f.Source = &transfer.Source{Key: p.offer.Key}
 		}
 	default:
+		f.Way = transfer.ByUpload
+		f.Source = &transfer.Source{}
+		f.Stream = true
+		f.Key = p.offer.Key
 		// The copy has its own name, because a download writes to it outside transactions.
-		f.Way, f.Source, f.Stream = transfer.ByUpload, &transfer.Source{}, true
-		f.Blob, f.Key = hex.EncodeToString(suite.RandomBytes(16)), p.offer.Key
+		f.Blob = hex.EncodeToString(suite.RandomBytes(16))
 	}
 	if !bytes.Equal(offeredKey(f), p.offer.Key) {
 		return reject(fault.New(fault.InvalidBody, "the offer has another key than the earlier one"))
 	}
-	s := f.Source
-	s.Gone = false
-	s.Relay, s.UploadID, s.SentAt, s.ThreadID, s.Offers = p.offer.Relay, p.offer.UploadID, in.packet.Timestamp, in.content.ThreadID, s.Offers+1
-	err := in.announceFile(tx, f, p.info)
-	if in.result.Transfer {
-		defer in.n.announceDownload()
-		if err := tx.Uploads().SetDownloadDue(f.Peer, f.MessageID, in.now); err != nil {
-			return err
-		}
+
+	f.Source.Relay = p.offer.Relay
+	f.Source.UploadID = p.offer.UploadID
+	f.Source.SentAt = in.packet.Timestamp
+	f.Source.ThreadID = in.content.ThreadID
+	f.Source.Gone = false
+	f.Source.Offers++
+
+	verdict := in.announceFile(tx, f, p.info)
+	announced := in.result.Transfer
+	if !announced {
+		return verdict
 	}
-	return err
+
+	defer in.n.announceDownload()
+	if err := tx.Uploads().SetDownloadDue(f.Peer, f.MessageID, in.now); err != nil {
+		return err
+	}
+	return verdict
 }
 
 // offeredKey returns the key of the upload of an incoming file that has a source.
@@ -91,24 +123,31 @@ func offeredKey(f store.File) []byte {
 	return f.Source.Key
 }
 
-// dropDownload returns an arriving file as it is when its sender has changed to parts.
+// dropDownload cancels the download of a file whose sender has changed to parts. It returns the
+// file with a new, empty copy. The caller saves it.
 func dropDownload(tx *store.Tx, f store.File) (store.File, error) {
-	f.Way, f.Parts = transfer.ByParts, 0
-	f.Blob, f.FileSecrets = partsBlob(f), store.FileSecrets{Key: suite.RandomBytes(32), Body: f.Body, CaptionBytes: f.CaptionBytes}
+	f.Way = transfer.ByParts
+	f.Parts = 0
+	f.Blob = partsBlob(f)
+	f.FileSecrets = store.FileSecrets{Key: suite.RandomBytes(32), Body: f.Body, CaptionBytes: f.CaptionBytes}
 	return f, tx.Uploads().SetDownloadDue(f.Peer, f.MessageID, 0)
 }
 
 // isOfferAnswer reports whether a receipt answers the offer of entry e without ending the
 // transfer. A peer that does not know offers rejects them as unsupported.
 func isOfferAnswer(tx *store.Tx, e store.OutboxEntry, b *ReceiptBody) bool {
-	switch code := fault.Code(b.Code); {
-	case e.Type != file.ID:
+	if e.Type != file.ID {
 		return false
-	case code == fault.UnsupportedSchema:
+	}
+
+	switch fault.Code(b.Code) {
+	case fileoffer.Downloading, fileoffer.Gone, fileoffer.Failed:
+		return true
+	case fault.UnsupportedSchema:
 		f, _, _ := tx.SentFile(e.Peer, e.MessageID) // the caller's next statement reports a broken store
 		return f.Source != nil
 	default:
-		return code == fileoffer.Downloading || code == fileoffer.Gone || code == fileoffer.Failed
+		return false
 	}
 }
 
@@ -116,44 +155,66 @@ func isOfferAnswer(tx *store.Tx, e store.OutboxEntry, b *ReceiptBody) bool {
 func (in *incoming) processOfferAnswer(tx *store.Tx, e store.OutboxEntry) error {
 	in.result.Transfer = true
 	defer in.n.AnnounceFileWork()
+
 	f, _, err := tx.SentFile(e.Peer, e.MessageID)
-	if err != nil || !isOffered(f) {
-		return err
-	}
-	r, err := tx.FileRoute(e.Peer)
 	if err != nil {
 		return err
 	}
+	if !isOffered(f) {
+		return nil
+	}
+
+	route, err := tx.FileRoute(e.Peer)
+	if err != nil {
+		return err
+	}
+	if err := in.applyOfferAnswer(tx, f); err != nil {
+		return err
+	}
+	return in.noteHeard(tx, route)
+}
+
+// applyOfferAnswer records progress, repeats a lost upload or changes to parts, depending on the
+// receipt's code.
+func (in *incoming) applyOfferAnswer(tx *store.Tx, f store.File) error {
 	switch fault.Code(in.receipt.Code) {
 	case fileoffer.Downloading:
-		err = in.noteProgress(tx, f, func(f *store.File) { f.UpdatedAt = in.now })
+		return in.noteProgress(tx, f, func(f *store.File) { f.UpdatedAt = in.now })
+
 	case fileoffer.Gone:
-		if f.Source.Lost++; f.Source.Lost < transfer.MaxUploads {
-			err = reopen(tx, f)
-		} else {
-			err = giveUpUploads(tx, f)
+		f.Source.Lost++
+		if f.Source.Lost >= transfer.MaxUploads {
+			return giveUpUploads(tx, f)
 		}
+		return reopen(tx, f)
+
 	case fault.UnsupportedSchema: // no other upload would help
-		if err = giveUpUploads(tx, f); err == nil {
-			err = failOffers(tx, f)
+		if err := giveUpUploads(tx, f); err != nil {
+			return err
 		}
+		return failOffers(tx, f)
+
 	default:
-		err = failOffers(tx, f)
+		return failOffers(tx, f)
 	}
-	if err != nil {
-		return err
-	}
-	return in.noteHeard(tx, r)
 }
 
 // failOffers changes to parts for a file that its recipient cannot download, and for the other
 // files that wait for it at the same relay.
 func failOffers(tx *store.Tx, failed store.File) error {
 	files, err := tx.Uploads().PostedFiles(failed.Peer, transfer.ByUpload, math.MaxInt32)
+	if err != nil {
+		return err
+	}
+
 	for _, f := range files {
-		if err == nil && f.Source != nil && f.Source.Relay == failed.Source.Relay {
-			err = setTransport(tx, transfer.ByParts, f)
+		atSameRelay := f.Source != nil && f.Source.Relay == failed.Source.Relay
+		if !atSameRelay {
+			continue
+		}
+		if err := setTransport(tx, transfer.ByParts, f); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

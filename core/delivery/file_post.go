@@ -17,52 +17,83 @@ import (
 	"github.com/ace-toolkit/ace/core/packet"
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/sys/progress"
 )
 
 // maxFileRequests limits the concurrent requests of a round. Each holds about 5 MiB.
 const maxFileRequests = 4
 
-// roomNet is a [Net] that knows the room that relays report.
+// roomNet is a [Net] that knows the free space ("room") that relays report for a queue.
 type roomNet interface {
 	// TakeRoom returns the least room for a recipient that was reported in the last
 	// seconds and has not been taken yet.
 	TakeRoom(recipient string) (relayapi.Room, bool)
 }
 
-// takeRoom sets a route's window from the relay's latest report, if there is one.
+// takeRoom sets a route's window from the relay's latest report of free space in the peer's queue.
+// It returns false if there is no new report.
 func (s *FileSender) takeRoom(r *store.FileRoute, unconfirmed transfer.Load) bool {
 	net, ok := s.n.net.(roomNet)
 	if !ok {
 		return false
 	}
-	room, ok := net.TakeRoom(s.peer)
-	if ok {
-		w := transfer.WindowFor(unconfirmed, transfer.Load{Packets: room.Entries, Bytes: room.Bytes})
-		r.WindowPackets, r.WindowBytes = w.Packets, w.Bytes
+	free, reported := net.TakeRoom(s.peer)
+	if !reported {
+		return false
 	}
-	return ok
+
+	window := transfer.WindowFor(unconfirmed, transfer.Load{Packets: free.Entries, Bytes: free.Bytes})
+	r.WindowPackets = window.Packets
+	r.WindowBytes = window.Bytes
+	return true
 }
 
 // post seals and posts the packets of a round, and records all results in one transaction.
-// It starts no request after one has failed.
 func (s *FileSender) post(ctx context.Context, flights []plannedFlight, now int64) error {
 	start := time.Now()
-	slots := make(chan struct{}, maxFileRequests)
-	if s.n.sequential {
-		slots = make(chan struct{}, 1)
+	s.postConcurrently(ctx, flights, now)
+
+	// A result that a power failure undoes only repeats a part.
+	var failure error
+	unconfirmedBefore := s.unconfirmed
+	err := s.n.store.UpdateUnsynced(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
+		finishedAt := now + int64(time.Since(start)/time.Second)
+		failure, err = s.record(tx, flights, finishedAt)
+		return err
+	})
+
+	if postedBytes := s.unconfirmed - unconfirmedBefore; postedBytes > 0 {
+		s.pace.Posted(postedBytes, time.Since(start))
 	}
+	return cmp.Or(err, ctx.Err(), failure)
+}
+
+// postConcurrently posts flights in up to maxFileRequests concurrent requests, and sets their
+// results. It starts no request after one has failed.
+func (s *FileSender) postConcurrently(ctx context.Context, flights []plannedFlight, now int64) {
+	concurrency := maxFileRequests
+	if s.n.sequential {
+		concurrency = 1
+	}
+	slots := make(chan struct{}, concurrency)
+
 	var failed atomic.Bool
 	var requests sync.WaitGroup
-	for rest := flights; len(rest) > 0; {
-		group := rest[:requestSize(rest)]
-		rest = rest[len(group):]
-		if slots <- struct{}{}; failed.Load() {
+	for len(flights) > 0 {
+		group := flights[:requestSize(flights)]
+		flights = flights[len(group):]
+
+		slots <- struct{}{}
+		if failed.Load() {
 			break
 		}
+
 		requests.Go(func() {
 			defer func() { <-slots }()
-			if !s.postGroup(ctx, group, now) {
+
+			accepted := s.postGroup(ctx, group, now)
+			if !accepted {
 				failed.Store(true)
 				return
 			}
@@ -70,83 +101,96 @@ func (s *FileSender) post(ctx context.Context, flights []plannedFlight, now int6
 		})
 	}
 	requests.Wait()
-	var failure error
-	posted := s.unconfirmed
-	// A result that a power failure undoes only repeats a part.
-	err := s.n.store.UpdateUnsynced(context.WithoutCancel(ctx), func(tx *store.Tx) (err error) {
-		failure, err = s.record(tx, flights, now+int64(time.Since(start)/time.Second))
-		return err
-	})
-	if s.unconfirmed > posted {
-		s.pace.Posted(s.unconfirmed-posted, time.Since(start))
-	}
-	return cmp.Or(err, ctx.Err(), failure)
 }
 
-// requestSize returns how many of the first flights share a request.
+// requestSize returns how many of the first flights share a request, which is at least one.
 func requestSize(flights []plannedFlight) int {
-	size := flights[0].Bytes
-	for i, f := range flights[1:] {
-		if size += f.Bytes; size > transfer.FullPart {
-			return i + 1
+	var size int64
+	for i, flight := range flights {
+		size += flight.Bytes
+		if i > 0 && size > transfer.FullPart {
+			return i
 		}
 	}
 	return len(flights)
 }
 
-// postGroup posts flights in order, and reports whether a route has taken all that it was given.
+// postGroup posts flights in order and sets their results. It reports whether every posted packet
+// was accepted. A flight whose content cannot be read fails alone.
 func (s *FileSender) postGroup(ctx context.Context, group []plannedFlight, now int64) bool {
-	var packets []unqueued
-	var flights []*plannedFlight
-	// A relay gets no copy of a part that a link has taken. The copies would fill the
+	// A relay gets no copy of a part that a link has accepted. The copies would fill the
 	// recipient's queue at the speed of the link, and a sync finds what the link loses.
 	link := route.LinkAlone
+
+	var packets []unqueued
+	var flights []*plannedFlight
 	for i := range group {
-		f := &group[i]
-		if f.Part == store.SyncPart {
+		flight := &group[i]
+		if flight.Part == store.SyncPart {
 			link = route.LinkAndRelays
 		}
-		content, err := s.n.files.flightContent(f)
+
+		content, err := s.n.files.flightContent(flight)
 		if err != nil {
-			f.done, f.err = true, err
+			flight.done = true
+			flight.err = err
 			continue
 		}
-		packets, flights = append(packets, unqueued{f.MessageID, content}), append(flights, f)
+		packets = append(packets, unqueued{flight.MessageID, content})
+		flights = append(flights, flight)
 	}
 	if len(packets) == 0 {
 		return true
 	}
+
 	results, err := s.n.postUnqueued(ctx, s.peer, link, now, packets...)
 	if err != nil {
-		flights[0].done, flights[0].err = true, err
+		flights[0].done = true
+		flights[0].err = err
 		return false
 	}
-	for i, r := range results {
-		flights[i].done, flights[i].err, flights[i].Relay = r.Done, r.Err, r.Relay
-		for _, f := range r.Failures {
-			if isTooLarge(f.Err) {
-				flights[i].err, flights[i].Relay = f.Err, f.Relay
-			}
-		}
+
+	for i, result := range results {
+		flights[i].setResult(result)
 	}
 	return !slices.ContainsFunc(results, func(r *route.Parcel) bool { return r.Err != nil })
 }
 
-func (o *outgoingFiles) flightContent(f *plannedFlight) (c packet.Content, err error) {
+// setResult copies the result of posting f. A relay's refusal of the size takes precedence.
+func (f *plannedFlight) setResult(result *route.Parcel) {
+	f.done = result.Done
+	f.err = result.Err
+	f.Relay = result.Relay
+
+	for _, failure := range result.Failures {
+		if isTooLarge(failure.Err) {
+			f.err = failure.Err
+			f.Relay = failure.Relay
+		}
+	}
+}
+
+// flightContent returns the content of a sync, or of a part, which it reads from the file's copy.
+func (o *outgoingFiles) flightContent(f *plannedFlight) (packet.Content, error) {
 	if f.Part == store.SyncPart {
 		return o.fileContent(filepart.SyncType, filepart.SyncBody(f.FileID, f.file.Parts))
 	}
+
 	blob, err := o.n.store.OpenBlob(*f.file)
 	if err != nil {
-		return c, err
+		return packet.Content{}, err
 	}
 	defer blob.Close()
-	part := filepart.Part{FileID: f.FileID, FileSize: f.file.Size, Index: f.Part}
-	readErr := blob.Use(f.Part, func(data []byte) {
-		part.Data = data
-		c, err = o.fileContent(filepart.PartType, part.Body())
+
+	var body wire.Value
+	err = blob.Use(f.Part, func(data []byte) {
+		part := filepart.Part{FileID: f.FileID, FileSize: f.file.Size, Index: f.Part, Data: data}
+		body = part.Body()
 	})
-	return c, cmp.Or(readErr, err)
+	if err != nil {
+		return packet.Content{}, err
+	}
+	return o.fileContent(filepart.PartType, body)
 }
 
 // ErrBodyLimit means that a relay, or more likely a proxy in front of it, has refused a
@@ -161,76 +205,103 @@ func isTooLarge(err error) bool {
 // record stores the results of a round. It returns the first failure that concerns all
 // files to the peer.
 func (s *FileSender) record(tx *store.Tx, flights []plannedFlight, now int64) (failure, err error) {
-	r, err := tx.FileRoute(s.peer)
+	fileRoute, err := tx.FileRoute(s.peer)
 	if err != nil {
 		return nil, err
 	}
-	accepted := false
-	for _, f := range flights {
+
+	anyAccepted := false
+	for _, flight := range flights {
 		switch {
-		case !f.done || errors.Is(f.err, context.Canceled):
-			err = tx.DeleteFlight(f.MessageID)
-		case f.err != nil:
-			cause := s.classify(&r, f, now)
+		case !flight.done || errors.Is(flight.err, context.Canceled):
+			err = tx.DeleteFlight(flight.MessageID)
+		case flight.err != nil:
+			cause := s.classify(&fileRoute, flight, now)
 			failure = cmp.Or(failure, cause)
-			err = tx.DeleteFlight(f.MessageID)
-			if err == nil {
-				err = noteFileFailure(tx, f.FileID, f.err)
-			}
+			err = noteFileFailure(tx, flight)
 		default:
-			accepted, s.unconfirmed = true, s.unconfirmed+f.Bytes
-			noteAccepted(&r, f, now)
-			err = tx.FlightPosted(f.MessageID, f.Relay)
+			anyAccepted = true
+			s.unconfirmed += flight.Bytes
+			noteAccepted(&fileRoute, flight, now)
+			err = tx.FlightPosted(flight.MessageID, flight.Relay)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
+
 	var load transfer.Load
-	if load.Packets, load.Bytes, err = tx.PostedLoad(s.peer); err != nil {
+	load.Packets, load.Bytes, err = tx.PostedLoad(s.peer)
+	if err != nil {
 		return nil, err
 	}
-	if !s.takeRoom(&r, load) && accepted { // a link, or a relay that does not report
-		r.WindowPackets, r.WindowBytes = 0, 0
+
+	reported := s.takeRoom(&fileRoute, load)
+	if anyAccepted && !reported {
+		// The route is a link, or a relay that does not report, so an earlier window is obsolete.
+		fileRoute.WindowPackets = 0
+		fileRoute.WindowBytes = 0
 	}
-	return failure, tx.SaveFileRoute(r)
+	return failure, tx.SaveFileRoute(fileRoute)
 }
 
+// noteAccepted updates a route after it has accepted a part or a sync.
 func noteAccepted(r *store.FileRoute, f plannedFlight, now int64) {
 	r.PostedAt = now
-	switch {
-	case f.Part == store.SyncPart && r.SyncFile == f.FileID:
-		r.SyncFile = ""
-	case f.Part != store.SyncPart && filepart.Length(f.file.Size, f.Part) >= r.LimitedBytes:
-		r.LimitedRelay, r.LimitedBytes = "", 0
+
+	if f.Part == store.SyncPart {
+		if r.SyncFile == f.FileID {
+			r.SyncFile = ""
+		}
+		return
+	}
+
+	limitIsGone := filepart.Length(f.file.Size, f.Part) >= r.LimitedBytes
+	if limitIsGone {
+		r.LimitedRelay = ""
+		r.LimitedBytes = 0
 	}
 }
 
-// classify skips the file of a failed flight if the failure is its own. Otherwise it
-// returns the failure.
+// classify returns the error of a failed flight if that concerns all files to the peer. If it
+// concerns only the flight's file, classify skips that file and returns nil.
 func (s *FileSender) classify(r *store.FileRoute, f plannedFlight, now int64) error {
 	switch {
 	case f.Part == store.SyncPart:
 		return f.err
+
 	case isTooLarge(f.err):
-		size := filepart.Length(f.file.Size, f.Part)
 		s.skipFile(f.FileID, fault.Wrapf(fault.RelayRejected, ErrBodyLimit, "%s", f.Relay), now)
-		s.skip.from = min(s.sizeLimit(), size)
-		r.LimitedRelay, r.LimitedBytes = f.Relay, s.skip.from
+		s.skip.from = min(s.sizeLimit(), filepart.Length(f.file.Size, f.Part))
+		r.LimitedRelay = f.Relay
+		r.LimitedBytes = s.skip.from
+		return nil
+
 	case isLostCopy(f.err):
 		s.skipFile(f.FileID, f.err, now)
+		return nil
+
 	default:
 		return f.err
 	}
-	return nil
 }
 
-// noteFileFailure shows the failure of a part in the entry of its file.
-func noteFileFailure(tx *store.Tx, id string, failure error) error {
-	entry, found, err := tx.Outbox(id)
-	if code := fault.CodeOf(failure); err == nil && found && entry.State == store.Pending && code != "" {
-		entry.LastError = string(code)
-		return tx.SaveOutbox(entry)
+// noteFileFailure makes a failed flight unsent, and shows its error in the file's outbox entry.
+func noteFileFailure(tx *store.Tx, flight plannedFlight) error {
+	if err := tx.DeleteFlight(flight.MessageID); err != nil {
+		return err
 	}
-	return err
+
+	entry, found, err := tx.Outbox(flight.FileID)
+	if err != nil {
+		return err
+	}
+	pending := found && entry.State == store.Pending
+	code := fault.CodeOf(flight.err)
+	if !pending || code == "" {
+		return nil
+	}
+
+	entry.LastError = string(code)
+	return tx.SaveOutbox(entry)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/ace-toolkit/ace/core/internal/peers"
@@ -27,19 +26,22 @@ func (u *uploader) uploadLimit(ctx context.Context, relay string) (int64, error)
 	if u.isUnresponsive(relay) {
 		return 0, errUnresponsive
 	}
+
 	limited, cancel := progress.WithTimeout(ctx, relayCheckTimeout)
 	defer cancel()
 	limit, err := u.net.UploadLimit(limited, relay)
-	switch {
-	case ctx.Err() != nil:
+	if ctx.Err() != nil {
 		return 0, &fileoffer.Interrupted{Relay: relay, Err: ctx.Err()}
-	case err == nil || limited.Err() == nil:
-		return limit, err
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.timedOut[relay] = time.Now()
-	return 0, errUnresponsive
+
+	timedOut := err != nil && limited.Err() != nil
+	if timedOut {
+		u.mu.Lock()
+		u.timedOut[relay] = time.Now()
+		u.mu.Unlock()
+		return 0, errUnresponsive
+	}
+	return limit, err
 }
 
 func (u *uploader) isUnresponsive(relay string) bool {
@@ -54,14 +56,19 @@ func (u *uploader) isUnresponsive(relay string) bool {
 // It fails only if ctx is done.
 func (u *uploader) largestUpload(ctx context.Context) (int64, error) {
 	relay, _ := u.sharedRelay(ctx)
-	if u.net == nil || relay == "" || u.n.Linked(ctx, u.peer) || !u.peerDownloads(ctx) {
+	if u.net == nil || relay == "" {
 		return 0, ctx.Err()
 	}
+	if u.n.Linked(ctx, u.peer) || !u.peerDownloads(ctx) {
+		return 0, ctx.Err()
+	}
+
 	limit, err := u.uploadLimit(ctx, relay)
-	switch {
-	case err != nil && ctx.Err() != nil:
+	if err != nil && ctx.Err() != nil {
 		return 0, err
-	case errors.Is(err, errUnresponsive) || isTransient(err):
+	}
+	outage := errors.Is(err, errUnresponsive) || isTransient(err)
+	if outage {
 		return math.MaxInt64, nil
 	}
 	return limit, nil
@@ -73,16 +80,29 @@ func (u *uploader) partsCanLeave(ctx context.Context, f store.File) bool {
 	if u.n.Linked(ctx, u.peer) {
 		return true
 	}
-	var p peers.Peer
-	var r store.FileRoute
+
+	var peer peers.Peer
+	var route store.FileRoute
 	err := u.n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if r, err = tx.FileRoute(u.peer); err == nil {
-			p, err = u.n.peers.Load(tx, u.peer, u.clock())
+		route, err = tx.FileRoute(u.peer)
+		if err != nil {
+			return err
 		}
+		peer, err = u.n.peers.Load(tx, u.peer, u.clock())
 		return err
 	})
-	return err == nil && p.Agent != nil && slices.ContainsFunc(p.Agent.Relays, func(relay string) bool {
-		refuses := relay == r.LimitedRelay && f.Size >= r.LimitedBytes
-		return !refuses && !u.isUnresponsive(relay) && u.n.files.answers(ctx, relay, u.peer)
-	})
+	if err != nil || peer.Agent == nil {
+		return false
+	}
+
+	for _, relay := range peer.Agent.Relays {
+		refusesSize := relay == route.LimitedRelay && f.Size >= route.LimitedBytes
+		if refusesSize || u.isUnresponsive(relay) {
+			continue
+		}
+		if u.n.files.answers(ctx, relay, u.peer) {
+			return true
+		}
+	}
+	return false
 }

@@ -25,21 +25,31 @@ func isIncomplete(e store.OutboxEntry, b *ReceiptBody) bool {
 func (in *incoming) processIncomplete(tx *store.Tx, e store.OutboxEntry) error {
 	in.result.Transfer = true
 	defer in.n.AnnounceFileWork()
+
 	f, _, err := tx.SentFile(e.Peer, e.MessageID)
-	if err != nil || f.Damaged != nil || !transfer.Active(f.State) || f.Way != transfer.ByParts || f.SyncedAt > e.Attempts {
-		return err
-	}
-	r, err := tx.FileRoute(e.Peer)
 	if err != nil {
 		return err
 	}
-	if isAnnouncement := e.Attempts <= 1 && f.State == store.FileOpen; !isAnnouncement {
-		r.SyncFile, f.SyncedAt = f.MessageID, e.Attempts+1
+	sendingParts := f.Damaged == nil && transfer.Active(f.State) && f.Way == transfer.ByParts
+	alreadySynced := f.SyncedAt > e.Attempts
+	if !sendingParts || alreadySynced {
+		return nil
 	}
+
+	route, err := tx.FileRoute(e.Peer)
+	if err != nil {
+		return err
+	}
+	answersAnnouncement := e.Attempts <= 1 && f.State == store.FileOpen
+	if !answersAnnouncement {
+		route.SyncFile = f.MessageID
+		f.SyncedAt = e.Attempts + 1
+	}
+
 	if err := tx.SaveFile(f); err != nil {
 		return err
 	}
-	return in.noteHeard(tx, r)
+	return in.noteHeard(tx, route)
 }
 
 // noteHeard saves a route whose peer has answered.
@@ -51,15 +61,21 @@ func (in *incoming) noteHeard(tx *store.Tx, r store.FileRoute) error {
 // processFlightReceipt applies the receipt for a part or a sync. Any other is ignored.
 func (in *incoming) processFlightReceipt(tx *store.Tx) error {
 	answered, found, err := tx.Flight(in.packet.From, in.receipt.MessageID)
-	if err != nil || !found {
-		return err
-	}
-	in.result.Transfer = true
-	defer in.n.AnnounceFileWork()
-	r, err := tx.FileRoute(answered.Peer)
 	if err != nil {
 		return err
 	}
+	if !found {
+		return nil
+	}
+
+	in.result.Transfer = true
+	defer in.n.AnnounceFileWork()
+
+	route, err := tx.FileRoute(answered.Peer)
+	if err != nil {
+		return err
+	}
+
 	switch {
 	case isPrekeyMiss(in.receipt):
 		err = in.applyPrekeyMiss(tx, answered)
@@ -73,7 +89,7 @@ func (in *incoming) processFlightReceipt(tx *store.Tx) error {
 	if err != nil {
 		return err
 	}
-	return in.noteHeard(tx, r)
+	return in.noteHeard(tx, route)
 }
 
 // applyPrekeyMiss makes a packet unsent again, and those after it, which were probably
@@ -83,28 +99,34 @@ func (in *incoming) applyPrekeyMiss(tx *store.Tx, missed store.Flight) error {
 	if err != nil {
 		return err
 	}
-	hopeless, err := loseFlights(tx, slices.DeleteFunc(flights, func(f store.Flight) bool { return f.Seq < missed.Seq }))
+
+	lost := slices.DeleteFunc(flights, func(f store.Flight) bool { return f.Seq < missed.Seq })
+	hopeless, err := loseFlights(tx, lost)
 	if err != nil {
 		return err
 	}
-	_, err = peers.DropHeldPrekey(tx, missed.Peer, in.receipt.Prekey)
-	if err != nil {
+
+	if _, err := peers.DropHeldPrekey(tx, missed.Peer, in.receipt.Prekey); err != nil {
 		return err
 	}
 	return in.giveUp(tx, hopeless)
 }
 
-// applyConfirmation counts a part.
+// applyConfirmation records that the recipient has stored a part.
 func (in *incoming) applyConfirmation(tx *store.Tx, answered store.Flight) error {
 	f, _, err := tx.SentFile(answered.Peer, answered.FileID)
-	if err == nil && f.Damaged == nil {
-		err = in.noteProgress(tx, f, func(f *store.File) {
+	if err != nil {
+		return err
+	}
+
+	if f.Damaged == nil {
+		err := in.noteProgress(tx, f, func(f *store.File) {
 			f.Add(answered.Part, in.now)
 			f.Setbacks = 0
 		})
-	}
-	if err != nil {
-		return err
+		if err != nil {
+			return err
+		}
 	}
 	return tx.DeleteFlight(answered.MessageID)
 }
@@ -113,19 +135,27 @@ func (in *incoming) applyConfirmation(tx *store.Tx, answered store.Flight) error
 // content is flowing. Progress starts the lifetime of all files to the peer again, so that
 // none expires while it waits its turn.
 func (in *incoming) noteProgress(tx *store.Tx, f store.File, apply func(*store.File)) error {
-	if lifetime := in.n.lifetime.Load(); lifetime > 0 && in.now/3600 != max(f.StartedAt, f.UpdatedAt)/3600 {
+	const hour = 3600
+	lifetime := in.n.lifetime.Load()
+	firstProgressThisHour := in.now/hour != max(f.StartedAt, f.UpdatedAt)/hour
+	if lifetime > 0 && firstProgressThisHour {
 		if err := tx.ExtendFileDeadlines(f.Peer, lifetime, MaxLifetime, in.now); err != nil {
 			return err
 		}
 	}
+
 	apply(&f)
+
 	entry, err := findEntry(tx, f.MessageID)
 	if err != nil {
 		return err
 	}
-	if entry.Attempts > 0 && (f.State == store.FileOpen || f.Way == transfer.ByUpload) {
-		entry.NextAttemptAt, entry.LastError = in.now+firstDelay, ""
+	contentIsFlowing := f.State == store.FileOpen || f.Way == transfer.ByUpload
+	if entry.Attempts > 0 && contentIsFlowing {
+		entry.NextAttemptAt = in.now + firstDelay
+		entry.LastError = ""
 	}
+
 	if err := tx.SaveFile(f); err != nil {
 		return err
 	}
@@ -142,20 +172,25 @@ func (in *incoming) applySync(tx *store.Tx, sync store.Flight) error {
 	if err != nil {
 		return err
 	}
-	hopeless, err := loseFlights(tx, slices.DeleteFunc(flights, func(f store.Flight) bool { return f.Seq > sync.Seq }))
+
+	lost := slices.DeleteFunc(flights, func(f store.Flight) bool { return f.Seq > sync.Seq })
+	hopeless, err := loseFlights(tx, lost)
 	if err != nil {
 		return err
 	}
+
 	f, _, err := tx.SentFile(sync.Peer, sync.FileID)
 	if err != nil {
 		return err
 	}
-	if f.Damaged == nil && f.State == store.FilePosted && f.Parts == filepart.Count(f.Size) {
+	onlyMessageMissing := f.State == store.FilePosted && f.Parts == filepart.Count(f.Size)
+	if f.Damaged == nil && onlyMessageMissing {
 		// The message is lost, or it has overtaken a part. It follows the parts again.
 		if err := setBack(tx, f, &hopeless); err != nil {
 			return err
 		}
 	}
+
 	return in.giveUp(tx, hopeless)
 }
 
@@ -172,20 +207,24 @@ func (in *incoming) giveUp(tx *store.Tx, hopeless []string) error {
 // loseFlights makes the parts of flights unsent again. It returns the files that have had
 // too many setbacks.
 func loseFlights(tx *store.Tx, flights []store.Flight) (hopeless []string, err error) {
-	seen := map[string]bool{}
+	counted := map[string]bool{} // each file gets one setback, however many parts it has lost
 	for _, flight := range flights {
 		if err := tx.DeleteFlight(flight.MessageID); err != nil {
 			return nil, err
 		}
-		if flight.Part == store.SyncPart || seen[flight.FileID] {
+		if flight.Part == store.SyncPart || counted[flight.FileID] {
 			continue
 		}
-		seen[flight.FileID] = true
+		counted[flight.FileID] = true
+
 		f, found, err := tx.SentFile(flight.Peer, flight.FileID)
-		if err == nil && found && f.Damaged == nil {
-			err = setBack(tx, f, &hopeless)
-		}
 		if err != nil {
+			return nil, err
+		}
+		if !found || f.Damaged != nil {
+			continue
+		}
+		if err := setBack(tx, f, &hopeless); err != nil {
 			return nil, err
 		}
 	}
@@ -204,12 +243,18 @@ func setBack(tx *store.Tx, f store.File, hopeless *[]string) error {
 
 // endTransfer rejects a file's message with the code that the peer gave for one part.
 func (in *incoming) endTransfer(tx *store.Tx, id, code string) error {
-	e, err := findEntry(tx, id)
+	entry, err := findEntry(tx, id)
 	if err != nil {
 		return err
 	}
-	body := &ReceiptBody{MessageID: e.MessageID, Outcome: OutcomeRejected, Code: code}
-	e.State, e.SettledAt, e.RemoteCode = store.Rejected, in.now, code
-	in.result.Transfer, in.result.Receipt = false, &ReceiptEvent{From: e.Peer, Body: body, At: in.now, Entry: e}
-	return tx.SaveOutbox(e)
+	entry.State = store.Rejected
+	entry.SettledAt = in.now
+	entry.RemoteCode = code
+
+	// The caller reports the packet as the receipt for the file's message.
+	body := &ReceiptBody{MessageID: entry.MessageID, Outcome: OutcomeRejected, Code: code}
+	in.result.Transfer = false
+	in.result.Receipt = &ReceiptEvent{From: entry.Peer, Body: body, At: in.now, Entry: entry}
+
+	return tx.SaveOutbox(entry)
 }

@@ -34,23 +34,41 @@ type filePacket struct {
 }
 
 func (in *incoming) decodeFilePacket() (p filePacket, err error) {
-	switch body := in.content.Body; in.content.Type {
+	body := in.content.Body
+	switch in.content.Type {
 	case file.ID:
 		p.info, err = file.Decode(body)
-		p.Kind, p.fileID, p.Size = transfer.Message, in.packet.MessageID, p.info.Size
+		if err != nil {
+			return p, err
+		}
+		p.Kind = transfer.Message
+		p.fileID = in.packet.MessageID
+		p.Size = p.info.Size
+		return p, nil
+
 	case fileoffer.ID:
 		return in.decodeOffer()
+
 	case filepart.PartType:
 		p.part, err = filepart.DecodePart(body)
-		p.Kind, p.fileID, p.Size = transfer.Part, p.part.FileID, p.part.FileSize
+		if err != nil {
+			return p, err
+		}
+		p.Kind = transfer.Part
+		p.fileID = p.part.FileID
+		p.Size = p.part.FileSize
+		return p, nil
+
 	case filepart.SyncType:
 		p.Kind = transfer.Sync
 		p.fileID, p.Confirmed, err = filepart.DecodeSync(body)
+		return p, err
+
 	default:
 		p.Kind = transfer.Cancel
 		p.fileID, err = filepart.DecodeCancel(body)
+		return p, err
 	}
-	return p, err
 }
 
 // processTransfer is step 10 for a packet of the file profile. It performs the action
@@ -61,48 +79,55 @@ func (in *incoming) processTransfer(tx *store.Tx) error {
 	if err != nil {
 		return reject(err)
 	}
-	judged := in.applyFilePacket(tx, p)
-	if _, rejected := errors.AsType[*stop](judged); !rejected {
-		return judged
+
+	verdict := in.applyFilePacket(tx, p)
+	if _, stopped := errors.AsType[*stop](verdict); !stopped {
+		return verdict
 	}
+
+	// A file that is not delivered still leaves a mark in its room.
 	if p.Kind.Describes() {
 		if err := tx.NoteFilePost(in.packet.From, p.fileID, in.content.ThreadID); err != nil {
 			return err
 		}
 	}
-	in.n.features.WantTurn() // a refused file leaves a mark in its room
-	return judged
+	in.n.features.WantTurn()
+	return verdict
 }
 
+// applyFilePacket finds or admits the file of a packet, chooses an action and performs it.
 func (in *incoming) applyFilePacket(tx *store.Tx, p filePacket) error {
 	f, stage, err := findIncoming(tx, in.packet.From, p.fileID)
 	if err != nil {
 		return err
 	}
-	if stage != transfer.Arriving && stage != transfer.Complete {
+	admitted := stage == transfer.Arriving || stage == transfer.Complete
+	if !admitted {
 		if err := in.checkAccess(tx); err != nil {
 			return err
 		}
 	}
+
 	p.Stored = f.Has(p.part.Index)
 	action := transfer.Receive(incomingState(f, stage), p.Packet)
 	if action == transfer.Admit {
-		if f, err = in.admitFile(tx, p); err != nil {
+		f, err = in.admitFile(tx, p)
+		if err != nil {
 			return err
 		}
 		action = transfer.Receive(incomingState(f, transfer.Arriving), p.Packet)
 	}
-	if f.Damaged != nil && action > transfer.Admit {
+
+	changesFile := action > transfer.Admit
+	if f.Damaged != nil && changesFile {
 		action = transfer.RefuseLost
 	}
-	if action == transfer.ChangeToParts {
-		if f, err = dropDownload(tx, f); err != nil {
-			return err
-		}
-		action = transfer.StorePart
-	}
+	return in.performFileAction(tx, action, f, p)
+}
+
+func (in *incoming) performFileAction(tx *store.Tx, action transfer.Action, f store.File, p filePacket) error {
 	switch action {
-	case transfer.Duplicate: // the seen store has evicted it
+	case transfer.Duplicate: // the seen store has evicted the message
 		return &stop{Duplicate, errSeen}
 	case transfer.RejectInvalid:
 		return reject(fault.New(fault.InvalidBody, "the packet contradicts the file or message that has its ID"))
@@ -110,40 +135,61 @@ func (in *incoming) applyFilePacket(tx *store.Tx, p filePacket) error {
 		return rejectFile(file.PartsLost)
 	case transfer.RepeatRefusal:
 		return in.repeatRefusal(tx, f, p)
+
+	case transfer.ChangeToParts:
+		emptied, err := dropDownload(tx, f)
+		if err != nil {
+			return err
+		}
+		return in.storePart(tx, emptied, p.part)
 	case transfer.StorePart:
 		return in.storePart(tx, f, p.part)
 	case transfer.Announce:
 		return in.announceFile(tx, f, p.info)
 	case transfer.Download:
 		return in.queueDownload(tx, f, p)
+
 	case transfer.Deliver:
 		return in.deliverFile(tx, f, p.info)
 	case transfer.RefuseLost:
 		return refuseFile(tx, f, file.PartsLost)
 	case transfer.Discard:
 		return discardFile(tx, f, file.Cancelled)
+
+	default: // the packet only needs its receipt
+		return nil
 	}
-	return nil
 }
 
 // findIncoming returns the stage of a file ID from a peer, and its row if there is one.
 func findIncoming(tx *store.Tx, peer, id string) (store.File, transfer.Stage, error) {
-	f, known, err := tx.ReceivedFile(peer, id)
-	switch {
-	case err != nil:
+	f, found, err := tx.ReceivedFile(peer, id)
+	if err != nil {
 		return f, transfer.Unknown, err
+	}
+	switch {
 	case f.State == store.FileOpen:
 		return f, transfer.Arriving, nil
 	case f.State == store.FileComplete:
 		return f, transfer.Complete, nil
-	case known:
+	case found:
 		return f, transfer.Refused, nil
 	}
-	if deleted, err := tx.WasDeleted(peer, id); err != nil || deleted {
-		return f, transfer.Deleted, err
+
+	deleted, err := tx.WasDeleted(peer, id)
+	if err != nil {
+		return f, transfer.Unknown, err
 	}
-	if _, ours, err := tx.Outbox(id); err != nil || ours {
-		return f, transfer.Ours, err
+	if deleted {
+		return f, transfer.Deleted, nil
+	}
+
+	_, inOutbox, err := tx.Outbox(id)
+	if err != nil {
+		return f, transfer.Unknown, err
+	}
+	if inOutbox {
+		return f, transfer.Ours, nil
 	}
 	return f, transfer.Unknown, nil
 }
@@ -155,24 +201,43 @@ func incomingState(f store.File, stage transfer.Stage) transfer.Incoming {
 // admitFile returns a new, unsaved file if the limits allow it. Otherwise it records the
 // refusal, so that the owner can see it.
 func (in *incoming) admitFile(tx *store.Tx, p filePacket) (store.File, error) {
-	from := in.packet.From
-	f := store.File{MessageID: p.fileID, Peer: from, State: store.FileOpen, Way: transfer.ByParts, Size: p.Size, StartedAt: in.now, UpdatedAt: in.now}
+	f := store.File{
+		MessageID: p.fileID,
+		Peer:      in.packet.From,
+		State:     store.FileOpen,
+		Way:       transfer.ByParts,
+		Size:      p.Size,
+		StartedAt: in.now,
+		UpdatedAt: in.now,
+	}
 	if p.Kind.Describes() {
 		f.Body = p.info.Body().Canonical()
 	}
+
 	quota, arriving, err := in.fileQuota(tx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return f, err
-	case p.Size > min(in.n.FileLimits().Each, file.MaxSize):
+	}
+	if p.Size > min(in.n.FileLimits().Each, file.MaxSize) {
 		return f, refuseFile(tx, f, file.TooLarge)
-	case p.Kind == transfer.Message && p.Size > 0 && arriving >= transfer.MaxAnnounced:
+	}
+
+	// A surplus announcement is not stored. The file's first part can still admit it.
+	isAnnouncement := p.Kind == transfer.Message && p.Size > 0
+	if isAnnouncement && arriving >= transfer.MaxAnnounced {
 		in.result.Transfer = true
 		return f, rejectFile(filepart.Incomplete)
-	case !quota.Admits(p.Size) || arriving >= transfer.MaxArriving || in.n.store.CheckDiskRoom(p.Size) != nil:
+	}
+
+	if !quota.Admits(p.Size) || arriving >= transfer.MaxArriving {
 		return f, refuseFile(tx, f, file.NoSpace)
 	}
-	f.Blob, f.Key = partsBlob(f), suite.RandomBytes(32)
+	if err := in.n.store.CheckDiskRoom(p.Size); err != nil {
+		return f, refuseFile(tx, f, file.NoSpace)
+	}
+
+	f.Blob = partsBlob(f)
+	f.Key = suite.RandomBytes(32)
 	return f, nil
 }
 
@@ -186,28 +251,38 @@ func (in *incoming) fileQuota(tx *store.Tx) (q transfer.Quota, arriving int64, e
 	if err != nil {
 		return q, 0, err
 	}
+	quarantined, _, err := in.withholdsType(tx, file.ID)
+	if err != nil {
+		return q, 0, err
+	}
+
 	q = transfer.Quota{Total: in.n.FileLimits().Total, Stored: used.Bytes, Declared: used.Declared}
-	denied, _, err := in.withholdsType(tx, file.ID)
-	if denied {
+	if quarantined {
 		q.Total /= 2 // files for the quarantine must leave room for wanted ones
 	}
-	return q, used.Unfinished, err
+	return q, used.Unfinished, nil
 }
 
 // ensureFits refuses an admitted file if size more bytes of it exceed the quota.
 func (in *incoming) ensureFits(tx *store.Tx, f store.File, size int64) error {
 	quota, _, err := in.fileQuota(tx)
-	if err == nil && size > 0 && !quota.Fits(size) {
+	if err != nil {
+		return err
+	}
+	if size > 0 && !quota.Fits(size) {
 		return refuseFile(tx, f, file.NoSpace)
 	}
-	return err
+	return nil
 }
 
+// storePart stores a part, or refuses its file if there is no space or the copy is lost.
 func (in *incoming) storePart(tx *store.Tx, f store.File, part filepart.Part) error {
 	if err := in.ensureFits(tx, f, int64(len(part.Data))); err != nil {
 		return err
 	}
-	switch err := in.writePart(&f, part); {
+
+	err := in.writePart(&f, part)
+	switch {
 	case errors.Is(err, store.ErrDiskFull):
 		return refuseFile(tx, f, file.NoSpace)
 	case isLostCopy(err):
@@ -222,33 +297,46 @@ func isLostCopy(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, store.ErrDamaged)
 }
 
+// writePart writes a part to the file's copy, syncs it and adds it to f. The caller saves f.
 func (in *incoming) writePart(f *store.File, part filepart.Part) error {
 	if err := in.n.store.CheckDiskRoom(int64(len(part.Data))); err != nil {
 		return err
 	}
+
 	blob, err := in.n.store.OpenBlob(*f)
 	if err != nil {
 		return err
 	}
 	defer blob.Close()
-	if err := errors.Join(blob.Write(part.Index, part.Data), blob.Sync()); err != nil {
+
+	if err := blob.Write(part.Index, part.Data); err != nil {
 		return err
 	}
+	if err := blob.Sync(); err != nil {
+		return err
+	}
+
 	f.Add(part.Index, in.now)
 	return extendDigest(f, blob, part, maxHashedParts)
 }
 
 // describe records the body of a file's message. Its caption counts towards the quota.
 func (in *incoming) describe(tx *store.Tx, f *store.File, info file.Info) error {
-	more := int64(len(info.Caption)) - f.CaptionBytes
-	f.Body, f.CaptionBytes = in.content.Body.Canonical(), int64(len(info.Caption))
-	return in.ensureFits(tx, *f, more)
+	captionBytes := int64(len(info.Caption))
+	added := captionBytes - f.CaptionBytes
+
+	f.Body = in.content.Body.Canonical()
+	f.CaptionBytes = captionBytes
+	return in.ensureFits(tx, *f, added)
 }
 
+// announceFile saves the description of a file whose content is missing. It rejects the packet
+// with file_incomplete, which does not end the transfer.
 func (in *incoming) announceFile(tx *store.Tx, f store.File, info file.Info) error {
 	if err := in.describe(tx, &f, info); err != nil {
 		return err
 	}
+
 	in.result.Transfer = true
 	if err := tx.SaveFile(f); err != nil {
 		return err
@@ -261,6 +349,7 @@ func (in *incoming) deliverFile(tx *store.Tx, f store.File, info file.Info) erro
 	if err := in.describe(tx, &f, info); err != nil {
 		return err
 	}
+
 	if f.Hashed < f.Parts { // finishDigest could not read the copy
 		return refuseFile(tx, f, file.PartsLost)
 	}
@@ -271,21 +360,28 @@ func (in *incoming) deliverFile(tx *store.Tx, f store.File, info file.Info) erro
 	if hex.EncodeToString(digest.Sum(nil)) != info.SHA256 {
 		return refuseFile(tx, f, file.DigestMismatch)
 	}
+
 	if err := in.processMessage(tx); err != nil {
 		return err
 	}
-	f.State, f.Hash, f.UpdatedAt = store.FileComplete, nil, in.now
+
+	f.State = store.FileComplete
+	f.Hash = nil
+	f.UpdatedAt = in.now
 	return tx.SaveFile(f)
 }
 
 // repeatRefusal rejects a packet of a refused file. A file that was refused at its first
 // part gets its name from its message.
 func (in *incoming) repeatRefusal(tx *store.Tx, f store.File, p filePacket) error {
-	if !p.Kind.Describes() || f.Body != nil {
-		return rejectFile(fault.Code(f.State))
+	code := fault.Code(f.State)
+	bringsName := p.Kind.Describes() && f.Body == nil
+	if !bringsName {
+		return rejectFile(code)
 	}
+
 	f.Body = p.info.Body().Canonical()
-	return refuseFile(tx, f, fault.Code(f.State))
+	return refuseFile(tx, f, code)
 }
 
 func rejectFile(code fault.Code) error { return reject(fault.New(code, "the file is refused")) }
@@ -304,10 +400,16 @@ func discardFile(tx *store.Tx, f store.File, code fault.Code) error {
 	if body, err := wire.Parse(f.Body, wire.MaxJSONDepth); err == nil {
 		f.Body = body.Without("caption").Canonical()
 	}
-	f.State, f.Blob, f.Key, f.Hash, f.CaptionBytes = string(code), "", nil, nil, 0
+	f.CaptionBytes = 0
+
+	f.State = string(code)
+	f.Blob = ""
+	f.Key = nil
+	f.Hash = nil
 	if err := tx.SaveFile(f); err != nil {
 		return err
 	}
+
 	if err := tx.Uploads().SetDownloadDue(f.Peer, f.MessageID, 0); err != nil {
 		return err
 	}
@@ -319,13 +421,24 @@ func discardFile(tx *store.Tx, f store.File, code fault.Code) error {
 // from [uploads.ReportCancelled].
 func CancelIncomingFile(tx *store.Tx, peer, id string) (cancelled bool, err error) {
 	f, stage, err := findIncoming(tx, peer, id)
-	if err != nil || stage != transfer.Arriving {
+	if err != nil {
 		return false, err
 	}
-	if err = discardFile(tx, f, file.Cancelled); err == nil && f.Source != nil {
-		err = tx.Uploads().SetDownloadDue(peer, id, f.StartedAt) // no packet follows an offer, so a receipt is due
+	if stage != transfer.Arriving {
+		return false, nil
 	}
-	return err == nil, err
+
+	if err := discardFile(tx, f, file.Cancelled); err != nil {
+		return false, err
+	}
+
+	// No packet follows an offer, so the downloader must send the receipt.
+	if f.Source != nil {
+		if err := tx.Uploads().SetDownloadDue(peer, id, f.StartedAt); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // pruneFiles cancels the incoming files whose sender has made no progress for as long as

@@ -12,7 +12,6 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/filepart"
-	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/internal/route"
 	"github.com/ace-toolkit/ace/core/internal/transfer"
 	"github.com/ace-toolkit/ace/core/packet"
@@ -36,49 +35,68 @@ var ErrPeerLacksFiles = errors.New("the peer has not enabled the profile " + fil
 
 // checkFileMessage refuses the types of the file profile unless they come with content.
 func checkFileMessage(m Message) error {
-	switch {
-	case m.File == nil && m.Type != file.ID && m.Type != fileoffer.ID && !filepart.Is(m.Type):
+	hasFileType := m.Type == file.ID || m.Type == fileoffer.ID || filepart.Is(m.Type)
+	if m.File == nil && !hasFileType {
 		return nil
-	case m.File == nil || m.Type != file.ID:
-		return fault.New(fault.InvalidArgument, "the type %s and a file to send belong together, and %s cannot be queued without one", file.ID, m.Type)
 	}
+	if m.File == nil || m.Type != file.ID {
+		return fault.New(fault.InvalidArgument,
+			"the type %s and a file to send belong together, and %s cannot be queued without one", file.ID, m.Type)
+	}
+
 	info, err := file.Decode(m.Body)
-	if err == nil && (info.Size != m.File.File.Size || info.SHA256 != m.File.SHA256) {
+	if err != nil {
+		return err
+	}
+	if info.Size != m.File.File.Size || info.SHA256 != m.File.SHA256 {
 		return fault.New(fault.InvalidArgument, "the body describes another file")
 	}
-	return err
+	return nil
 }
 
 // ensureTakesFiles fails unless the peer's descriptor lists the file profile. It looks
 // the peer up again before it gives up, because the profile may be new.
 func (o *outgoingFiles) ensureTakesFiles(ctx context.Context, id string, now int64) error {
-	listed := func(p peers.Peer) bool {
-		return slices.Contains(p.Agent.Profiles, descriptor.Profile{ID: file.ID, Digest: file.Manifest().Digest})
-	}
-	p, err := o.n.peers.View(ctx, id, now)
-	if err != nil || listed(p) {
+	fileProfile := descriptor.Profile{ID: file.ID, Digest: file.Manifest().Digest}
+
+	peer, err := o.n.peers.View(ctx, id, now)
+	if err != nil {
 		return err
 	}
-	if p, err = o.n.peers.Refresh(ctx, p, now); err != nil || listed(p) {
+	if slices.Contains(peer.Agent.Profiles, fileProfile) {
+		return nil
+	}
+
+	peer, err = o.n.peers.Refresh(ctx, peer, now)
+	if err != nil {
 		return err
 	}
-	return fault.Wrap(fault.UnsupportedSchema, ErrPeerLacksFiles)
+	if !slices.Contains(peer.Agent.Profiles, fileProfile) {
+		return fault.Wrap(fault.UnsupportedSchema, ErrPeerLacksFiles)
+	}
+	return nil
 }
 
 // addFile attaches a staged copy to a new outbox entry.
 func addFile(tx *store.Tx, e store.OutboxEntry, staged *store.Staged) error {
 	f := staged.File
-	f.MessageID, f.Peer, f.StartedAt = e.MessageID, e.Peer, e.CreatedAt
-	if f.Way = transfer.Undecided; f.Size <= transfer.MaxPacketFile {
+	f.MessageID = e.MessageID
+	f.Peer = e.Peer
+	f.StartedAt = e.CreatedAt
+	f.Way = transfer.Undecided
+	if f.Size <= transfer.MaxPacketFile {
 		f.Way = transfer.ByParts
 	}
-	r, err := tx.FileRoute(e.Peer)
+
+	// Saving the route creates its row if this is the first file to the peer.
+	fileRoute, err := tx.FileRoute(e.Peer)
 	if err != nil {
 		return err
 	}
-	if err := tx.SaveFileRoute(r); err != nil {
+	if err := tx.SaveFileRoute(fileRoute); err != nil {
 		return err
 	}
+
 	return tx.SaveFile(f)
 }
 
@@ -105,12 +123,17 @@ func (n *Node) AnnounceFileWork() {
 //
 // Deprecated: Use [Node.NewFileSender], which keeps its state between rounds.
 func (n *Node) SendFile(ctx context.Context, peer, _ string, now int64) (sent bool, err error) {
-	if err := Uploads(n, func() int64 { return now }).To(peer, HandOver).Choose(ctx); err != nil {
+	clock := func() int64 { return now }
+	if err := Uploads(n, clock).To(peer, HandOver).Choose(ctx); err != nil {
 		return false, err
 	}
-	s := n.NewFileSender(peer, HandOver, now)
-	sent, err = s.Round(ctx, now)
-	return sent, cmp.Or(err, s.Skipped())
+
+	sender := n.NewFileSender(peer, HandOver, now)
+	sent, err = sender.Round(ctx, now)
+	if err != nil {
+		return sent, err
+	}
+	return sent, sender.Skipped()
 }
 
 // FileMode is how much a [FileSender] leaves unconfirmed.
@@ -168,64 +191,102 @@ func (n *Node) NewFileSender(peer string, mode FileMode, now int64) *FileSender 
 // Skipped returns why a file is being left out, or nil.
 func (s *FileSender) Skipped() error { return s.skip.err }
 
+// skipFile leaves a file out of the next rounds. [FileSender.Skipped] reports the first cause.
 func (s *FileSender) skipFile(id string, err error, now int64) {
 	if s.skip.ids == nil {
 		s.skip = skippedFiles{ids: map[string]bool{}, until: now + skipSeconds}
 	}
-	s.skip.ids[id], s.skip.err = true, cmp.Or(s.skip.err, err)
+
+	s.skip.ids[id] = true
+	if s.skip.err == nil {
+		s.skip.err = err
+	}
 }
 
 func (s *FileSender) sizeLimit() int64 { return cmp.Or(s.skip.from, math.MaxInt64) }
 
-// Round does the next piece of work, and reports whether more may follow at once. After
-// an error, a later round repeats what has failed.
+// Round does the next piece of work: cancellations, or else due messages, or else parts. It
+// reports whether more may follow at once. After an error, a later round repeats what has failed.
 func (s *FileSender) Round(ctx context.Context, now int64) (more bool, err error) {
 	if s.mode == Paced && now >= s.skip.until {
 		s.skip = skippedFiles{}
 	}
 	start := time.Now()
+
 	var cancelled []store.File
 	var due []string
 	err = s.n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if cancelled, err = tx.FilesInState(s.peer, store.FileCancelling, maxRoundFiles); err != nil {
+		cancelled, err = tx.FilesInState(s.peer, store.FileCancelling, maxRoundFiles)
+		if err != nil {
 			return err
 		}
 		due, err = tx.DueFileMessages(s.peer, now, maxRoundFiles)
 		return err
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return false, err
-	case len(cancelled) > 0:
+	}
+	if len(cancelled) > 0 {
 		return true, s.n.files.sendCancellations(ctx, cancelled, now)
 	}
-	attempted, busy, err := s.attemptMessages(ctx, due, now)
-	if err == nil && attempted && s.uploader != nil {
-		err = s.uploader.followOffers(ctx, due)
+
+	attempted, messageBusy, err := s.attemptMessages(ctx, due, now)
+	if err != nil {
+		return true, err
 	}
-	if err != nil || attempted {
+	if attempted {
+		if s.uploader != nil {
+			err = s.uploader.followOffers(ctx, due)
+		}
 		return true, reportRound(ctx, start, err)
 	}
-	if offersDue, err := s.checkRelay(ctx, now); err != nil || offersDue {
-		return err == nil, err
-	}
-	p, err := s.plan(ctx, now)
-	switch {
-	case err != nil:
+
+	offersDue, err := s.checkRelay(ctx, now)
+	if err != nil {
 		return false, err
-	case p.announce != "":
-		s.announced[p.announce] = true
-		_, _, err = s.attemptMessages(ctx, []string{p.announce}, now)
-		return s.afterParts(ctx, err)
-	case len(p.flights) > 0:
-		s.refreshAfterSetback(ctx, p.flights[0], now)
-		return s.afterParts(ctx, reportRound(ctx, start, s.post(ctx, p.flights, now)))
-	case !p.changed && (busy || p.busy) && s.mode == HandOver: // its caller needs the result
-		return true, backoff.Sleep(ctx, busyDelay)
-	case !p.changed && !p.busy:
-		return false, s.whenIdle(ctx, p.heardAt, now)
 	}
-	return p.changed, nil
+	if offersDue {
+		return true, nil
+	}
+
+	return s.sendParts(ctx, start, messageBusy, now)
+}
+
+// sendParts plans and posts the parts of the round that began at start. messageBusy says that
+// another process is attempting the message of a file.
+func (s *FileSender) sendParts(
+	ctx context.Context, start time.Time, messageBusy bool, now int64,
+) (more bool, err error) {
+	plan, err := s.plan(ctx, now)
+	if err != nil {
+		return false, err
+	}
+
+	switch {
+	case plan.announce != "":
+		s.announced[plan.announce] = true
+		_, _, err = s.attemptMessages(ctx, []string{plan.announce}, now)
+		return s.afterParts(ctx, err)
+
+	case len(plan.flights) > 0:
+		s.refreshAfterSetback(ctx, plan.flights[0], now)
+		err = s.post(ctx, plan.flights, now)
+		err = reportRound(ctx, start, err)
+		return s.afterParts(ctx, err)
+
+	case plan.changed:
+		return true, nil
+
+	case s.mode == HandOver && (messageBusy || plan.busy):
+		// The caller needs the result of the other process before it exits.
+		return true, backoff.Sleep(ctx, busyDelay)
+
+	case plan.busy:
+		return false, nil
+
+	default:
+		return false, s.whenIdle(ctx, plan.heardAt, now)
+	}
 }
 
 // reportRound counts the time of a round as progress unless it has failed, and returns its
@@ -249,15 +310,21 @@ func (s *FileSender) attemptMessages(ctx context.Context, ids []string, now int6
 	if len(due) == 0 {
 		return false, false, nil
 	}
-	for i, r := range s.n.AttemptRound(ctx, due, now) {
+
+	results := s.n.AttemptRound(ctx, due, now)
+	for i, result := range results {
+		deletedMeanwhile := errors.Is(result.Err, fault.InvalidArgument)
+		// An overdue entry stays due until upkeep expires it, so it must not count as work.
+		staysDue := result.Done && result.Entry.NextAttemptAt <= now
+
 		switch {
-		case errors.Is(r.Err, fault.LockBusy):
+		case errors.Is(result.Err, fault.LockBusy):
 			busy = true
-		case errors.Is(r.Err, store.ErrDamaged), errors.Is(r.Err, fault.InvalidArgument): // deleted meanwhile
-			s.skipFile(due[i].MessageID, r.Err, now)
-		case r.Err != nil:
-			return true, busy, r.Err
-		case !r.Done || r.Entry.NextAttemptAt > now: // an overdue entry stays due until upkeep expires it
+		case errors.Is(result.Err, store.ErrDamaged), deletedMeanwhile:
+			s.skipFile(due[i].MessageID, result.Err, now)
+		case result.Err != nil:
+			return true, busy, result.Err
+		case !staysDue:
 			attempted = true
 		}
 	}
@@ -281,8 +348,12 @@ func (n *Node) CancelFile(ctx context.Context, peer, id string, now int64) error
 		f, _, err = tx.SentFile(peer, id)
 		return err
 	})
-	if err != nil || f.State != store.FileCancelling {
+	if err != nil {
 		return err
+	}
+
+	if f.State != store.FileCancelling {
+		return nil
 	}
 	return n.files.sendCancellations(ctx, []store.File{f}, now)
 }
@@ -290,29 +361,43 @@ func (n *Node) CancelFile(ctx context.Context, peer, id string, now int64) error
 // sendCancellations tells the recipient to delete the parts of abandoned files. It gives
 // up after seven days, or after a permanent failure.
 func (o *outgoingFiles) sendCancellations(ctx context.Context, files []store.File, now int64) error {
-	var failure error
-	packets := make([]unqueued, len(files))
-	for i, f := range files {
-		packets[i].messageID = suite.NewMessageID()
-		packets[i].content, failure = o.fileContent(filepart.CancelType, filepart.CancelBody(f.MessageID))
-	}
-	var results []*route.Parcel
-	if failure == nil {
-		results, failure = o.n.postUnqueued(ctx, files[0].Peer, route.LinkAndRelays, now, packets...)
-	}
-	var pending error
+	results, failure := o.postCancellations(ctx, files, now)
+
+	var transientFailure error
 	err := o.n.store.Update(ctx, func(tx *store.Tx) error {
 		for i, f := range files {
-			if i < len(results) && results[i].Done { // later packets share the first failure
+			// A packet that was not attempted shares the failure of the one before it.
+			attempted := i < len(results) && results[i].Done
+			if attempted {
 				failure = results[i].Err
 			}
-			if isTransient(failure) && now < max(f.StartedAt, f.UpdatedAt)+wire.OfflineWindowSeconds {
-				pending = failure
-			} else if err := tx.FileNotified(f.MessageID); err != nil {
+
+			giveUpAt := max(f.StartedAt, f.UpdatedAt) + wire.OfflineWindowSeconds
+			if isTransient(failure) && now < giveUpAt {
+				transientFailure = failure
+				continue
+			}
+			if err := tx.FileNotified(f.MessageID); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	return cmp.Or(err, pending)
+	if err != nil {
+		return err
+	}
+	return transientFailure
+}
+
+// postCancellations posts one cancellation for each file. All files have the same recipient.
+func (o *outgoingFiles) postCancellations(ctx context.Context, files []store.File, now int64) ([]*route.Parcel, error) {
+	packets := make([]unqueued, len(files))
+	for i, f := range files {
+		content, err := o.fileContent(filepart.CancelType, filepart.CancelBody(f.MessageID))
+		if err != nil {
+			return nil, err
+		}
+		packets[i] = unqueued{messageID: suite.NewMessageID(), content: content}
+	}
+	return o.n.postUnqueued(ctx, files[0].Peer, route.LinkAndRelays, now, packets...)
 }

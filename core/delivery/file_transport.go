@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -28,21 +27,32 @@ func (u *uploader) sharedRelay(ctx context.Context) (relay string, known bool) {
 	if err != nil {
 		return "", false
 	}
-	p, err := u.n.peers.View(ctx, u.peer, u.clock())
-	if relay = p.FirstRelay(); err == nil && u.n.isOwnRelay(relay) && slices.Contains(own.Relays, relay) {
+	peer, err := u.n.peers.View(ctx, u.peer, u.clock())
+	if err != nil {
+		return "", false
+	}
+
+	relay = peer.FirstRelay()
+	if u.n.isOwnRelay(relay) && slices.Contains(own.Relays, relay) {
 		return relay, true
 	}
-	return "", err == nil && p.Agent != nil
+	return "", peer.Agent != nil
 }
 
 // setTransport gives active outgoing files a transport. It skips a file whose transport has
 // changed since the caller read it.
 func setTransport(tx *store.Tx, to transfer.Way, files ...store.File) error {
-	for _, read := range files {
-		f, _, err := tx.SentFile(read.Peer, read.MessageID)
+	for _, asRead := range files {
+		f, _, err := tx.SentFile(asRead.Peer, asRead.MessageID)
+		if err != nil {
+			return err
+		}
+		if f.Way != asRead.Way || !transfer.Active(f.State) {
+			continue
+		}
+
 		switch {
-		case err != nil, f.Way != read.Way, !transfer.Active(f.State):
-		case f.Damaged != nil: // the planner of parts reports it
+		case f.Damaged != nil: // the planner of parts reports the damage
 			err = tx.Uploads().SendByParts(f.MessageID)
 		case f.Way != to:
 			f.Way = to
@@ -57,20 +67,24 @@ func setTransport(tx *store.Tx, to transfer.Way, files ...store.File) error {
 
 // giveUpUploads sends an offered file in parts for the rest of its lifetime.
 func giveUpUploads(tx *store.Tx, f store.File) error {
-	f.Way, f.Source.Lost = transfer.ByParts, transfer.MaxUploads
+	f.Way = transfer.ByParts
+	f.Source.Lost = transfer.MaxUploads
 	return reopen(tx, f)
 }
 
-// reopen saves a file whose content has to leave again. Its message is no longer relayed.
+// reopen saves a file whose content has to leave again.
 func reopen(tx *store.Tx, f store.File) error {
-	f.State = transfer.Next(f.State, transfer.PartsLost)
 	entry, err := findEntry(tx, f.MessageID)
 	if err != nil {
 		return err
 	}
+
+	f.State = transfer.Next(f.State, transfer.PartsLost)
 	if err := tx.SaveFile(f); err != nil {
 		return err
 	}
+
+	// Saving the unchanged entry makes the store record that the message is no longer relayed.
 	return tx.SaveOutbox(entry)
 }
 
@@ -86,112 +100,163 @@ func lostUploads(f store.File) int {
 	return f.Source.Lost
 }
 
+// canUpload reports whether f may go to a relay that accepts uploads of up to limit bytes.
 func canUpload(f store.File, limit int64) bool {
-	return f.Damaged == nil && filestream.SealedSize(f.Size) <= limit && lostUploads(f) < transfer.MaxUploads
+	fits := filestream.SealedSize(f.Size) <= limit
+	hasUploadsLeft := lostUploads(f) < transfer.MaxUploads
+	return f.Damaged == nil && fits && hasUploadsLeft
 }
 
 // Choose starts the lifetime of each new file and gives it a transport. It also reviews the offers
 // that have no outcome.
 func (u *uploader) Choose(ctx context.Context) error {
-	var files []store.File
-	var unstarted bool
+	var undecided []store.File
+	var hasUnstarted bool
 	err := u.n.store.View(ctx, func(tx *store.Tx) (err error) {
-		if unstarted, err = tx.Uploads().HasUnstarted(u.peer); err == nil {
-			files, err = tx.Uploads().FilesToUpload(u.peer, transfer.Undecided, 0, math.MaxInt64, math.MaxInt32)
+		hasUnstarted, err = tx.Uploads().HasUnstarted(u.peer)
+		if err != nil {
+			return err
 		}
+		undecided, err = tx.Uploads().FilesToUpload(u.peer, transfer.Undecided, 0, math.MaxInt64, math.MaxInt32)
 		return err
 	})
-	if err == nil && (unstarted || len(files) > 0) {
-		var limit int64
-		if len(files) > 0 {
-			if limit, err = u.largestUpload(ctx); err != nil {
-				return err
-			}
-		}
-		// A later call repeats what a power failure undoes.
-		err = u.n.store.UpdateUnsynced(ctx, func(tx *store.Tx) error {
-			start, err := (&attempt{now: u.clock()}).windowStart(tx)
-			if err == nil {
-				err = tx.Uploads().Start(u.peer, start)
-			}
-			for _, f := range files {
-				to := transfer.ByParts
-				if canUpload(f, limit) {
-					to = transfer.ByUpload
-				}
-				if err == nil {
-					err = setTransport(tx, to, f)
-				}
-			}
-			return err
-		})
-		u.n.AnnounceFileWork()
-	}
 	if err != nil {
 		return err
 	}
+
+	if hasUnstarted || len(undecided) > 0 {
+		if err := u.startFiles(ctx, undecided); err != nil {
+			return err
+		}
+	}
 	return u.reviewOffers(ctx)
+}
+
+// startFiles starts the lifetime of the new files, and gives a transport to those in undecided.
+func (u *uploader) startFiles(ctx context.Context, undecided []store.File) (err error) {
+	var limit int64
+	if len(undecided) > 0 {
+		limit, err = u.largestUpload(ctx)
+		if err != nil {
+			return err
+		}
+	}
+	defer u.n.AnnounceFileWork()
+
+	// A later call repeats what a power failure undoes.
+	return u.n.store.UpdateUnsynced(ctx, func(tx *store.Tx) error {
+		start, err := (&attempt{now: u.clock()}).windowStart(tx)
+		if err != nil {
+			return err
+		}
+		if err := tx.Uploads().Start(u.peer, start); err != nil {
+			return err
+		}
+
+		for _, f := range undecided {
+			transport := transfer.ByParts
+			if canUpload(f, limit) {
+				transport = transfer.ByUpload
+			}
+			if err := setTransport(tx, transport, f); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// isReviewDue reports whether the check that was scheduled for the given time should run.
+func isReviewDue(at, now int64) bool {
+	clockWentBack := at > now+reviewSeconds
+	return at <= now || clockWentBack
 }
 
 // reviewOffers checks the offers that have no outcome. It withdraws those whose relay is no
 // longer shared, and lists those whose upload needs renewal.
 func (u *uploader) reviewOffers(ctx context.Context) error {
 	now := u.clock()
-	if now < u.reviewAfter && u.reviewAfter <= now+reviewSeconds {
+	if !isReviewDue(u.reviewAfter, now) {
 		return nil
 	}
 	u.reviewAfter = now + reviewSeconds
-	var offered, moved, renewals []store.File
+
+	var posted []store.File
 	err := u.n.store.View(ctx, func(tx *store.Tx) (err error) {
-		offered, err = tx.Uploads().PostedFiles(u.peer, transfer.ByUpload, math.MaxInt32)
+		posted, err = tx.Uploads().PostedFiles(u.peer, transfer.ByUpload, math.MaxInt32)
 		return err
 	})
-	if err != nil || len(offered) == 0 {
+	if err != nil {
 		return err
 	}
+	if len(posted) == 0 {
+		return nil
+	}
+
 	shared, known := u.sharedRelay(ctx)
+	var atFormerRelay, renewals []store.File
 	var staying []string
-	for _, f := range slices.DeleteFunc(offered, func(f store.File) bool { return !isOffered(f) }) {
-		if known && f.Source.Relay != shared {
-			moved = append(moved, f)
+	for _, f := range posted {
+		if !isOffered(f) {
 			continue
 		}
-		if staying = append(staying, f.MessageID); now-f.Source.RenewedAt >= transfer.RenewalSeconds {
+		if known && f.Source.Relay != shared {
+			atFormerRelay = append(atFormerRelay, f)
+			continue
+		}
+
+		staying = append(staying, f.MessageID)
+		if now-f.Source.RenewedAt >= transfer.RenewalSeconds {
 			renewals = append(renewals, f)
 		}
 	}
+
 	u.mu.Lock()
 	u.renewals = renewals
 	u.mu.Unlock()
-	if err := u.followOffers(ctx, staying); err != nil || len(moved) == 0 {
+
+	if err := u.followOffers(ctx, staying); err != nil {
 		return err
 	}
+	if len(atFormerRelay) == 0 {
+		return nil
+	}
+
 	defer u.n.AnnounceFileWork()
-	return u.n.store.Update(ctx, func(tx *store.Tx) error { return withdrawOffers(tx, moved) })
+	return u.n.store.Update(ctx, func(tx *store.Tx) error { return withdrawOffers(tx, atFormerRelay) })
 }
 
-// followOffers changes to parts for those files whose offer another relay has accepted than the
-// one that has their upload, as after a failover.
+// followOffers changes files to parts if their offer and their upload are at different relays,
+// as after a failover.
 func (u *uploader) followOffers(ctx context.Context, ids []string) error {
 	var separated []store.File
 	err := u.n.store.View(ctx, func(tx *store.Tx) error {
 		for _, id := range ids {
 			f, _, err := tx.SentFile(u.peer, id)
-			if err == nil && isOffered(f) {
-				var e store.OutboxEntry
-				if e, err = findEntry(tx, id); e.Relay != "" && e.Relay != f.Source.Relay {
-					separated = append(separated, f)
-				}
-			}
 			if err != nil {
 				return err
+			}
+			if !isOffered(f) {
+				continue
+			}
+
+			entry, err := findEntry(tx, id)
+			if err != nil {
+				return err
+			}
+			if entry.Relay != "" && entry.Relay != f.Source.Relay {
+				separated = append(separated, f)
 			}
 		}
 		return nil
 	})
-	if err != nil || len(separated) == 0 {
+	if err != nil {
 		return err
 	}
+	if len(separated) == 0 {
+		return nil
+	}
+
 	defer u.n.AnnounceFileWork()
 	return u.leaveUpload(ctx, separated, nil)
 }
@@ -210,15 +275,25 @@ func (u uploads) ReplaceOffers(ctx context.Context) (peers []string, err error) 
 	if !u.n.store.HasHadFiles() {
 		return nil, nil
 	}
+
 	err = u.n.store.Update(ctx, func(tx *store.Tx) error {
 		files, err := tx.FilesToSend()
+		if err != nil {
+			return err
+		}
+
 		for _, f := range files {
-			if err == nil && isOffered(f) {
-				peers, err = append(peers, f.Peer), giveUpUploads(tx, f)
+			if !isOffered(f) {
+				continue
+			}
+			peers = append(peers, f.Peer)
+			if err := giveUpUploads(tx, f); err != nil {
+				return err
 			}
 		}
-		return err
+		return nil
 	})
+
 	slices.Sort(peers)
 	return slices.Compact(peers), err
 }
@@ -226,11 +301,15 @@ func (u uploads) ReplaceOffers(ctx context.Context) (peers []string, err error) 
 // withdrawOffers makes offered files wait for another upload.
 func withdrawOffers(tx *store.Tx, files []store.File) error {
 	for _, f := range files {
-		f, _, err := tx.SentFile(f.Peer, f.MessageID)
-		if err == nil && isOffered(f) {
-			err = reopen(tx, f)
-		}
+		current, _, err := tx.SentFile(f.Peer, f.MessageID)
 		if err != nil {
+			return err
+		}
+		if !isOffered(current) {
+			continue
+		}
+
+		if err := reopen(tx, current); err != nil {
 			return err
 		}
 	}
@@ -252,59 +331,95 @@ func withdrawOffersTo(tx *store.Tx, peer string) error {
 // Deprecated: The transport of a file no longer depends on when the inbox was read.
 func (u uploads) NoteInboxRead(int64) {}
 
-// leaveParts changes to an upload for the files whose parts have failed, or else wait for room.
-// It reports whether an upload follows for any of them, which then makes up for the failure.
+// leaveParts changes large files from parts to an upload. Their parts have failed if partsFailed
+// is set, and otherwise wait for space at the relay. It reports whether this uploader will upload
+// the files, in which case the caller need not report the failure.
 func (u *uploader) leaveParts(ctx context.Context, partsFailed bool) (uploadFollows bool, err error) {
 	now := u.clock()
-	if now < u.uploadsAfter && u.uploadsAfter <= now+reviewSeconds {
+	if !isReviewDue(u.uploadsAfter, now) {
 		return false, nil
 	}
+
 	var files []store.File
 	err = u.n.store.View(ctx, func(tx *store.Tx) (err error) {
 		files, err = tx.Uploads().LargeFilesInParts(u.peer, maxRoundFiles)
 		return err
 	})
-	// Parts that only wait for their recipient are better than an upload that has just failed.
-	files = slices.DeleteFunc(files, func(f store.File) bool { return !partsFailed && u.isPaused(f.MessageID) })
-	if err != nil || len(files) == 0 {
+	if err != nil {
 		return false, err
 	}
+
+	// Parts that only wait for their recipient are better than an upload that has just failed.
+	isPaused := func(f store.File) bool { return u.isPaused(f.MessageID) }
+	if !partsFailed {
+		files = slices.DeleteFunc(files, isPaused)
+	}
+	if len(files) == 0 {
+		return false, nil
+	}
+
 	limit, err := u.largestUpload(ctx)
 	if err != nil {
 		return false, err
 	}
-	if files = slices.DeleteFunc(files, func(f store.File) bool { return !canUpload(f, limit) }); len(files) == 0 {
+	files = slices.DeleteFunc(files, func(f store.File) bool { return !canUpload(f, limit) })
+	if len(files) == 0 {
 		u.uploadsAfter = now + reviewSeconds
 		return false, nil
 	}
+
 	defer u.n.AnnounceFileWork()
 	err = u.n.store.Update(ctx, func(tx *store.Tx) error { return setTransport(tx, transfer.ByUpload, files...) })
-	return err == nil && (u.mode == Paced || !slices.ContainsFunc(files, func(f store.File) bool { return u.isPaused(f.MessageID) })), err
+	if err != nil {
+		return false, err
+	}
+
+	retriesAfterPause := u.mode == Paced
+	return retriesAfterPause || !slices.ContainsFunc(files, isPaused), nil
 }
 
-// afterParts is the result of a round that has posted parts or an announcement.
+// afterParts returns the result of a round that has posted parts or an announcement. It drops
+// the round's failure if the files can be uploaded instead.
 func (s *FileSender) afterParts(ctx context.Context, failure error) (more bool, err error) {
-	if failure == nil || s.uploader == nil || ctx.Err() != nil || isStoreFailure(failure) {
+	if failure == nil {
+		return true, nil
+	}
+	uploadMayHelp := s.uploader != nil && ctx.Err() == nil && !isStoreFailure(failure)
+	if !uploadMayHelp {
 		return true, failure
 	}
-	if uploadFollows, err := s.uploader.leaveParts(ctx, true); !uploadFollows {
-		return true, cmp.Or(err, failure)
+
+	uploadFollows, err := s.uploader.leaveParts(ctx, true)
+	if err != nil {
+		return true, err
+	}
+	if !uploadFollows {
+		return true, failure
 	}
 	return true, nil
 }
 
-// whenIdle handles a round that could post nothing. Parts that are left were refused as too
-// large, or wait for receipts.
+// whenIdle handles a round that could post nothing. Any remaining parts were refused as too large,
+// or wait for receipts. Their files change to an upload, unless receipts are still arriving.
 func (s *FileSender) whenIdle(ctx context.Context, heardAt, now int64) error {
-	refused := s.skip.from != 0
-	if s.uploader == nil || !refused && s.mode == Paced && s.pace.Reading(s.started, heardAt, now) {
+	if s.uploader == nil {
 		return nil
 	}
+
+	refused := s.skip.from != 0
+	receiptsWillHelp := !refused && s.mode == Paced && s.pace.Reading(s.started, heardAt, now)
+	if receiptsWillHelp {
+		return nil
+	}
+
 	uploadFollows, err := s.uploader.leaveParts(ctx, refused)
+	if err != nil {
+		return err
+	}
 	if uploadFollows {
 		s.skip = skippedFiles{}
 	}
-	return err
+	return nil
 }
 
 // renewLifetimes starts the lifetime of all files to a peer again after progress.

@@ -80,7 +80,15 @@ type uploadPause struct {
 // To returns the uploader for the files to a peer. With [HandOver], it tries each file once.
 func (u uploads) To(peer string, mode FileMode) *uploader {
 	net, _ := u.n.net.(uploadNet)
-	return &uploader{n: u.n, net: net, peer: peer, mode: mode, clock: u.clock, pauses: map[string]uploadPause{}, timedOut: map[string]time.Time{}}
+	return &uploader{
+		n:        u.n,
+		net:      net,
+		peer:     peer,
+		mode:     mode,
+		clock:    u.clock,
+		pauses:   map[string]uploadPause{},
+		timedOut: map[string]time.Time{},
+	}
 }
 
 // Sender returns a sender of parts and messages that hands files back to this uploader.
@@ -90,22 +98,31 @@ func (u *uploader) Sender() *FileSender {
 	return s
 }
 
+// pause delays the next upload of a file by a backoff, or by the relay's Retry-After if that is longer.
 func (u *uploader) pause(id string, cause error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+
 	failures := u.pauses[id].failures + 1
 	delay := backoff.Delay(failures, time.Second, maxUploadPause)
 	if f, ok := errors.AsType[*fault.Error](cause); ok {
-		delay = max(delay, time.Duration(min(f.RetryAfter, store.LongestDelay))*time.Second)
+		retryAfter := time.Duration(min(f.RetryAfter, store.LongestDelay)) * time.Second
+		delay = max(delay, retryAfter)
 	}
-	u.pauses[id] = uploadPause{failures, time.Now().Add(delay)}
+
+	u.pauses[id] = uploadPause{failures: failures, until: time.Now().Add(delay)}
 }
 
+// isPaused reports whether a file must not be uploaded now. With [HandOver], a pause never ends.
 func (u *uploader) isPaused(id string) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	p, failed := u.pauses[id]
-	return failed && (u.mode == HandOver || time.Now().Before(p.until))
+
+	pause, failed := u.pauses[id]
+	if !failed {
+		return false
+	}
+	return u.mode == HandOver || time.Now().Before(pause.until)
 }
 
 // peerDownloads reports whether the peer lists the profile of offers. It looks the peer up
@@ -114,55 +131,87 @@ func (u *uploader) peerDownloads(ctx context.Context) bool {
 	if _, enabled := u.n.profiles.Type(fileoffer.ID); !enabled {
 		return false
 	}
-	p, err := u.n.peers.View(ctx, u.peer, u.clock())
-	if err == nil && !fileoffer.Listed(p.Agent) {
-		ctx, cancel := progress.WithTimeout(ctx, relayCheckTimeout)
-		defer cancel()
-		p, err = u.n.peers.Refresh(ctx, p, u.clock())
+
+	peer, err := u.n.peers.View(ctx, u.peer, u.clock())
+	if err != nil {
+		return false
 	}
-	return err == nil && fileoffer.Listed(p.Agent)
+	if fileoffer.Listed(peer.Agent) {
+		return true
+	}
+
+	ctx, cancel := progress.WithTimeout(ctx, relayCheckTimeout)
+	defer cancel()
+	peer, err = u.n.peers.Refresh(ctx, peer, u.clock())
+	if err != nil {
+		return false
+	}
+	return fileoffer.Listed(peer.Agent)
 }
 
 // Next uploads or renews one file with a size above from and at most to, and reports whether
 // there was one. If another process is uploading the file, Next waits for that instead. A
 // failure at the relay changes the file's transport, and is no error.
 func (u *uploader) Next(ctx context.Context, from, to int64) (found bool, err error) {
-	var waiting []store.File
-	err = u.n.store.View(ctx, func(tx *store.Tx) error {
-		u.mu.Lock()
-		limit := maxRoundFiles + len(u.pauses)
-		u.mu.Unlock()
-		files, err := tx.Uploads().FilesToUpload(u.peer, transfer.ByUpload, from, to, limit)
-		for i := 0; err == nil && i < len(files); i++ {
-			var entry store.OutboxEntry
-			if entry, err = findEntry(tx, files[i].MessageID); AsOf(entry, u.clock()).State == store.Pending && !u.isPaused(entry.MessageID) {
-				waiting = append(waiting, files[i])
-			}
-		}
-		return err
-	})
+	waiting, err := u.waitingFiles(ctx, from, to)
 	if err != nil {
 		return false, err
 	}
 	if len(waiting) == 0 {
 		return u.renewNext(ctx, from, to)
 	}
+
 	defer u.n.AnnounceFileWork()
 	start := time.Now()
 	failure := u.send(ctx, waiting[0])
-	switch {
-	case failure == nil:
+	if failure == nil {
 		return true, reportRound(ctx, start, nil)
-	case ctx.Err() != nil && !errors.Is(failure, errUnresponsive), isStoreFailure(failure):
+	}
+
+	interrupted := ctx.Err() != nil && !errors.Is(failure, errUnresponsive)
+	if interrupted || isStoreFailure(failure) {
 		return true, failure
-	case isFailureOfFile(failure):
-		waiting = waiting[:1]
 	}
-	err = u.leaveUpload(context.WithoutCancel(ctx), waiting, failure)
-	if err == nil && ctx.Err() != nil {
-		err = failure
+
+	affected := waiting
+	if isFailureOfFile(failure) {
+		affected = waiting[:1]
 	}
-	return true, err
+	if err := u.leaveUpload(context.WithoutCancel(ctx), affected, failure); err != nil {
+		return true, err
+	}
+	if ctx.Err() != nil {
+		return true, failure // no time is left for the parts
+	}
+	return true, nil
+}
+
+// waitingFiles returns the files that can be uploaded now, with a size above from and at most to.
+func (u *uploader) waitingFiles(ctx context.Context, from, to int64) (waiting []store.File, err error) {
+	u.mu.Lock()
+	limit := maxRoundFiles + len(u.pauses)
+	u.mu.Unlock()
+
+	err = u.n.store.View(ctx, func(tx *store.Tx) error {
+		files, err := tx.Uploads().FilesToUpload(u.peer, transfer.ByUpload, from, to, limit)
+		if err != nil {
+			return err
+		}
+
+		for _, f := range files {
+			entry, err := findEntry(tx, f.MessageID)
+			if err != nil {
+				return err
+			}
+
+			pending := AsOf(entry, u.clock()).State == store.Pending
+			if pending && !u.isPaused(entry.MessageID) {
+				waiting = append(waiting, f)
+			}
+		}
+		return nil
+	})
+	return waiting, err
 }
 
 // isFailureOfFile reports whether other files may be uploaded although one has failed with err.
@@ -172,7 +221,11 @@ func isFailureOfFile(err error) bool { return errors.Is(err, upload.ErrRefused) 
 // transport avoids. A relay's storage_failed has an HTTP status.
 func isStoreFailure(err error) bool {
 	f, ok := errors.AsType[*fault.Error](err)
-	return (!ok || f.Status == 0) && !isLostCopy(err) && (errors.Is(err, fault.StorageFailed) || errors.Is(err, fault.LockBusy))
+	fromRelay := ok && f.Status != 0
+	if fromRelay || isLostCopy(err) {
+		return false
+	}
+	return errors.Is(err, fault.StorageFailed) || errors.Is(err, fault.LockBusy)
 }
 
 // send uploads a file to the shared relay. It waits for an unresponsive relay only if parts
@@ -182,7 +235,9 @@ func (u *uploader) send(ctx context.Context, f store.File) error {
 	if relay == "" {
 		return cmp.Or(ctx.Err(), upload.ErrRefused)
 	}
-	if _, err := u.uploadLimit(ctx, relay); errors.Is(err, errUnresponsive) && u.partsCanLeave(ctx, f) {
+
+	_, err := u.uploadLimit(ctx, relay)
+	if errors.Is(err, errUnresponsive) && u.partsCanLeave(ctx, f) {
 		return err
 	}
 	return u.putNew(ctx, f, relay)
@@ -193,49 +248,78 @@ func (u *uploader) send(ctx context.Context, f store.File) error {
 // check but has confirmed no content until the deadline, so that the next run does not wait
 // for it again.
 func (u *uploader) putNew(ctx context.Context, f store.File, relay string) error {
-	confirmed := func() (done int64) {
-		list, _ := u.uploads(context.WithoutCancel(ctx), f) // put reports a broken store
-		for _, up := range list {
-			done += up.Done
-		}
-		return done
-	}
-	start, before, responded := time.Now(), confirmed(), !u.isUnresponsive(relay)
-	var movedAfter atomic.Int64 // since start
-	err := u.put(progress.Notify(ctx, func() { movedAfter.Store(int64(time.Since(start))) }), f, relay)
-	switch {
-	case err == nil || errors.Is(err, errUnwanted):
+	start := time.Now()
+	confirmedBefore := u.confirmedBytes(ctx, f)
+	passedCheck := !u.isUnresponsive(relay)
+
+	var lastProgress atomic.Int64 // a time.Duration since start
+	watched := progress.Notify(ctx, func() { lastProgress.Store(int64(time.Since(start))) })
+	err := u.put(watched, f, relay)
+	if err == nil || errors.Is(err, errUnwanted) {
 		return nil
-	case ctx.Err() == nil:
+	}
+	if ctx.Err() == nil {
 		return err
 	}
-	err = &fileoffer.Interrupted{Relay: relay, Err: ctx.Err()}
-	stalled := time.Since(start)-time.Duration(movedAfter.Load()) >= relayCheckTimeout
-	if responded && stalled && errors.Is(err, context.DeadlineExceeded) && confirmed() == before {
-		return fmt.Errorf("%w: %w", errUnresponsive, err)
+
+	interrupted := &fileoffer.Interrupted{Relay: relay, Err: ctx.Err()}
+	silence := time.Since(start) - time.Duration(lastProgress.Load())
+	stalledUntilDeadline := silence >= relayCheckTimeout && errors.Is(interrupted, context.DeadlineExceeded)
+	if passedCheck && stalledUntilDeadline && u.confirmedBytes(ctx, f) == confirmedBefore {
+		return fmt.Errorf("%w: %w", errUnresponsive, interrupted)
 	}
-	return err
+	return interrupted
+}
+
+// confirmedBytes returns how much of a file's copy the relays have confirmed, even if ctx is done.
+func (u *uploader) confirmedBytes(ctx context.Context, f store.File) int64 {
+	begun, err := u.uploads(context.WithoutCancel(ctx), f)
+	if err != nil {
+		return 0 // put reports a broken store
+	}
+
+	var total int64
+	for _, up := range begun {
+		total += up.Done
+	}
+	return total
 }
 
 // renewNext puts an offered upload again, which starts its lifetime at the relay again and
 // transfers only what the relay lacks. After a failure the offer stands, because the relay
 // may still serve the recipient. The next review repeats the renewal.
 func (u *uploader) renewNext(ctx context.Context, from, to int64) (found bool, err error) {
-	u.mu.Lock()
-	i := slices.IndexFunc(u.renewals, func(f store.File) bool { return f.Size > from && f.Size <= to })
-	if i < 0 {
-		u.mu.Unlock()
+	f, found := u.takeRenewal(from, to)
+	if !found {
 		return false, nil
 	}
-	f := u.renewals[i]
-	u.renewals = slices.Delete(u.renewals, i, i+1)
-	u.mu.Unlock()
+
 	start := time.Now()
-	err = reportRound(ctx, start, u.put(ctx, f, f.Source.Relay))
-	if ctx.Err() != nil || isStoreFailure(err) {
-		return true, cmp.Or(ctx.Err(), err)
+	err = u.put(ctx, f, f.Source.Relay)
+	err = reportRound(ctx, start, err)
+	if ctx.Err() != nil {
+		return true, ctx.Err()
 	}
-	return err == nil || errors.Is(err, errUnwanted) || isFailureOfFile(err), nil
+	if isStoreFailure(err) {
+		return true, err
+	}
+
+	othersMaySucceed := err == nil || errors.Is(err, errUnwanted) || isFailureOfFile(err)
+	return othersMaySucceed, nil
+}
+
+// takeRenewal removes and returns the first due renewal with a size above from and at most to.
+func (u *uploader) takeRenewal(from, to int64) (store.File, bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	for i, f := range u.renewals {
+		if from < f.Size && f.Size <= to {
+			u.renewals = slices.Delete(u.renewals, i, i+1)
+			return f, true
+		}
+	}
+	return store.File{}, false
 }
 
 func (u *uploader) uploads(ctx context.Context, f store.File) (list []transfer.Upload, err error) {
@@ -253,23 +337,39 @@ func (u *uploader) put(ctx context.Context, f store.File, relay string) error {
 		return err
 	}
 	defer blob.Close()
-	up, readers, err := u.lease(ctx, f, relay)
+
+	up, recipients, err := u.lease(ctx, f, relay)
 	if err != nil {
 		return err
 	}
+
 	var done atomic.Int64
 	done.Store(up.Done)
-	content := upload.Content{ID: up.ID, Data: blob, Size: filestream.SealedSize(f.Size), Recipients: readers, Progress: done.Store}
+	content := upload.Content{
+		ID:         up.ID,
+		Data:       blob,
+		Size:       filestream.SealedSize(f.Size),
+		Recipients: recipients,
+		Progress:   done.Store,
+	}
 	failure := whileChecking(ctx,
 		func(ctx context.Context) error { return u.net.Upload(ctx, relay, content, u.clock) },
 		func(ctx context.Context) error { return u.checkpoint(ctx, f, &up, done.Load()) })
-	if up.Done = done.Load(); failure == nil {
+
+	// End the lease and save the progress, also after a failure.
+	up.Done = done.Load()
+	if failure == nil {
 		up.Done = content.Size
 	}
 	saveErr := u.n.store.Update(context.WithoutCancel(ctx), func(tx *store.Tx) error {
-		if usable, err := tx.Uploads().Unclaim(up); err != nil || !usable || failure != nil {
+		usable, err := tx.Uploads().Unclaim(up)
+		if err != nil {
 			return err
 		}
+		if !usable || failure != nil {
+			return nil
+		}
+
 		if err := markRenewed(tx, f, up, u.clock()); err != nil {
 			return err
 		}
@@ -282,46 +382,42 @@ func (u *uploader) put(ctx context.Context, f store.File, relay string) error {
 // returned. An error of check cancels work and is the result.
 func whileChecking(ctx context.Context, work, check func(context.Context) error) error {
 	working, cancel := context.WithCancel(ctx)
+
 	var checker sync.WaitGroup
-	var failure error
+	var checkErr error
 	checker.Go(func() {
-		for failure == nil && backoff.Sleep(working, checkpointInterval) == nil {
-			failure = check(context.WithoutCancel(ctx))
+		defer cancel()
+		for checkErr == nil {
+			if err := backoff.Sleep(working, checkpointInterval); err != nil {
+				return
+			}
+			checkErr = check(context.WithoutCancel(ctx))
 		}
-		cancel()
 	})
-	err := work(working)
+
+	workErr := work(working)
 	cancel()
 	checker.Wait()
-	return cmp.Or(failure, err)
+	return cmp.Or(checkErr, workErr)
 }
 
 // lease reserves the upload of a file's copy at a relay, and returns the number of its
 // recipients. It waits while another process makes progress with the copy.
-func (u *uploader) lease(ctx context.Context, f store.File, relay string) (up transfer.Upload, readers int, err error) {
-	moved := time.Now()
-	find := func(tx *store.Tx) (err error) {
-		up, err = findUpload(tx, f, relay, u.clock(), time.Since(moved) < stalledLease)
-		return err
-	}
-	take := func(tx *store.Tx) (err error) {
-		if err := find(tx); err != nil || up.Leased {
-			return err
+func (u *uploader) lease(ctx context.Context, f store.File, relay string) (transfer.Upload, int, error) {
+	lastProgress := time.Now()
+	var lastDone int64
+	for {
+		up, recipients, err := u.tryLease(ctx, f, relay, lastProgress)
+		if err != nil {
+			return up, 0, err
 		}
-		if readers, err = tx.Uploads().Readers(f.Blob); err != nil {
-			return err
+		if !up.Leased {
+			return up, recipients, nil
 		}
-		return tx.Uploads().Claim(up, f.Blob, u.clock(), u.clock()+leaseSeconds)
-	}
-	for seen := int64(0); ; seen = up.Done {
-		if err = u.n.store.View(ctx, find); err == nil && !up.Leased {
-			err = u.n.store.Update(ctx, take)
-		}
-		if err != nil || !up.Leased {
-			return up, readers, err
-		}
-		if up.Done != seen {
-			moved = time.Now()
+
+		if up.Done != lastDone {
+			lastDone = up.Done
+			lastProgress = time.Now()
 			progress.Report(ctx, time.Second)
 		}
 		if err := backoff.Sleep(ctx, busyDelay); err != nil {
@@ -330,87 +426,150 @@ func (u *uploader) lease(ctx context.Context, f store.File, relay string) (up tr
 	}
 }
 
+// tryLease is one attempt of lease. If up.Leased is set, another uploader holds the lease and
+// nothing was reserved. That lease is taken over once lastProgress is stalledLease ago.
+func (u *uploader) tryLease(
+	ctx context.Context, f store.File, relay string, lastProgress time.Time,
+) (up transfer.Upload, recipients int, err error) {
+	find := func(tx *store.Tx) (err error) {
+		heedLeases := time.Since(lastProgress) < stalledLease
+		up, err = findUpload(tx, f, relay, u.clock(), heedLeases)
+		return err
+	}
+
+	// A waiting process polls without the write lock.
+	if err := u.n.store.View(ctx, find); err != nil {
+		return up, 0, err
+	}
+	if up.Leased {
+		return up, 0, nil
+	}
+
+	err = u.n.store.Update(ctx, func(tx *store.Tx) (err error) {
+		if err := find(tx); err != nil {
+			return err
+		}
+		if up.Leased {
+			return nil
+		}
+
+		recipients, err = tx.Uploads().Readers(f.Blob)
+		if err != nil {
+			return err
+		}
+		return tx.Uploads().Claim(up, f.Blob, u.clock(), u.clock()+leaseSeconds)
+	})
+	return up, recipients, err
+}
+
 // findUpload returns the leased upload of a file's copy, or else its upload at a relay,
 // which may be new. It fails with errUnwanted if the file has changed its state or its transport.
 func findUpload(tx *store.Tx, f store.File, relay string, now int64, heedLeases bool) (transfer.Upload, error) {
-	state := f.State
-	f, _, err := tx.SentFile(f.Peer, f.MessageID)
-	if err != nil || f.State != state || f.Way != transfer.ByUpload {
-		return transfer.Upload{}, cmp.Or(err, errUnwanted)
+	current, _, err := tx.SentFile(f.Peer, f.MessageID)
+	if err != nil {
+		return transfer.Upload{}, err
 	}
-	list, err := tx.Uploads().Of(f.Blob, now)
-	up := transfer.Upload{ID: upload.NewID(), Relay: relay}
-	for _, begun := range list {
-		begun.Leased = begun.Leased && heedLeases
-		if !up.Leased && (begun.Leased || begun.Relay == relay) {
-			up = begun
+	if current.State != f.State || current.Way != transfer.ByUpload {
+		return transfer.Upload{}, errUnwanted
+	}
+
+	begun, err := tx.Uploads().Of(current.Blob, now)
+	if err != nil {
+		return transfer.Upload{}, err
+	}
+
+	chosen := transfer.Upload{ID: upload.NewID(), Relay: relay}
+	for _, up := range begun {
+		if up.Leased && heedLeases {
+			return up, nil
+		}
+		if up.Relay == relay {
+			chosen = up
+			chosen.Leased = false
 		}
 	}
-	return up, err
+	return chosen, nil
 }
 
 // checkpoint saves the progress of an upload and extends its lease. It fails with
 // errUnwanted if no file needs the upload.
 func (u *uploader) checkpoint(ctx context.Context, f store.File, up *transfer.Upload, done int64) error {
-	transact, moved := u.n.store.View, done != up.Done
-	if moved {
-		transact, up.Done = u.n.store.UpdateUnsynced, done
+	transact := u.n.store.View
+	progressed := done != up.Done
+	if progressed {
+		transact = u.n.store.UpdateUnsynced
+		up.Done = done
 		progress.Report(ctx, checkpointInterval)
 	}
+
 	return transact(ctx, func(tx *store.Tx) error {
-		if readers, err := tx.Uploads().Readers(f.Blob); err != nil || readers == 0 {
-			return cmp.Or(err, errUnwanted)
+		recipients, err := tx.Uploads().Readers(f.Blob)
+		if err != nil {
+			return err
 		}
-		if now := u.clock(); moved {
-			if err := tx.Uploads().Claim(*up, f.Blob, now, now+leaseSeconds); err != nil {
-				return err
-			}
-			return renewLifetimes(tx, f.Peer, now)
+		if recipients == 0 {
+			return errUnwanted
 		}
-		return nil
+		if !progressed {
+			return nil
+		}
+
+		now := u.clock()
+		if err := tx.Uploads().Claim(*up, f.Blob, now, now+leaseSeconds); err != nil {
+			return err
+		}
+		return renewLifetimes(tx, f.Peer, now)
 	})
 }
 
 // markRenewed records a complete upload in a file that has already been offered.
 func markRenewed(tx *store.Tx, f store.File, up transfer.Upload, now int64) error {
-	f, _, err := tx.SentFile(f.Peer, f.MessageID)
-	if err != nil || !isOffered(f) {
+	current, _, err := tx.SentFile(f.Peer, f.MessageID)
+	if err != nil {
 		return err
 	}
-	f.Source.Relay, f.Source.UploadID, f.Source.RenewedAt = up.Relay, up.ID, now
-	return tx.SaveFile(f)
+	if !isOffered(current) {
+		return nil
+	}
+
+	current.Source.Relay = up.Relay
+	current.Source.UploadID = up.ID
+	current.Source.RenewedAt = now
+	return tx.SaveFile(current)
 }
 
-// markUploaded makes the messages due that wait for a complete upload at its relay.
+// markUploaded records a complete upload in the files that share its copy, and makes their
+// messages due. It skips a file whose recipient has another first relay.
 func (o *outgoingFiles) markUploaded(tx *store.Tx, blob string, up transfer.Upload, now int64) error {
 	files, err := tx.Uploads().FilesAwaiting(blob)
 	if err != nil {
 		return err
 	}
-	for _, f := range slices.DeleteFunc(files, func(f store.File) bool { return f.Damaged != nil }) {
-		if p, err := o.n.peers.Load(tx, f.Peer, now); err != nil {
-			return err
-		} else if p.FirstRelay() != up.Relay {
+
+	for _, f := range files {
+		if f.Damaged != nil {
 			continue
 		}
+		recipient, err := o.n.peers.Load(tx, f.Peer, now)
+		if err != nil {
+			return err
+		}
+		if recipient.FirstRelay() != up.Relay {
+			continue
+		}
+
 		entry, err := findEntry(tx, f.MessageID)
 		if err != nil {
 			return err
 		}
-		r, err := tx.FileRoute(f.Peer)
+		route, err := tx.FileRoute(f.Peer)
 		if err != nil {
 			return err
 		}
-		source := &transfer.Source{Relay: up.Relay, UploadID: up.ID, RenewedAt: now, Lost: lostUploads(f)}
-		f.State, f.Source, f.UpdatedAt = transfer.Next(f.State, transfer.AllPosted), source, now
-		entry.NextAttemptAt, r.PostedAt = now, now
-		if err := tx.SaveFile(f); err != nil {
-			return err
-		}
-		if err := tx.SaveOutbox(entry); err != nil {
-			return err
-		}
-		if err := tx.SaveFileRoute(r); err != nil {
+
+		f.Source = &transfer.Source{Relay: up.Relay, UploadID: up.ID, RenewedAt: now, Lost: lostUploads(f)}
+		f.UpdatedAt = now
+		if err := markContentPosted(tx, &f, entry, &route, now); err != nil {
 			return err
 		}
 	}
