@@ -92,9 +92,17 @@ func (e *Endpoint) Waiting(ctx context.Context, at *HandlerQueue) (list []Waitin
 // [Endpoint.FailHandling] or [Endpoint.InterruptHandling]. Otherwise, wait is
 // the number of seconds until the attempt is due, or 0 if the message is
 // unknown, handled or given up. A damaged message is given up immediately.
+// So is an expired one; that call returns m, and [Handling.IsSkipped] is true for h.
 //
 // Codes: lock_busy, storage_failed.
 func (e *Endpoint) BeginHandling(ctx context.Context, from, messageID string) (m Message, h Handling, wait int64, ok bool, err error) {
+	return e.BeginHandlingWithin(ctx, from, messageID, 0)
+}
+
+// BeginHandlingWithin is like [Endpoint.BeginHandling], but also skips a message that was
+// written more than maxAgeSeconds ago. 0 means no limit. The limit no longer applies to a
+// message that it has skipped and that [Endpoint.UnmarkHandled] has put back.
+func (e *Endpoint) BeginHandlingWithin(ctx context.Context, from, messageID string, maxAgeSeconds int64) (m Message, h Handling, wait int64, ok bool, err error) {
 	now, err := e.now()
 	if err != nil {
 		return m, h, 0, false, err
@@ -126,6 +134,19 @@ func (e *Endpoint) BeginHandling(ctx context.Context, from, messageID string) (m
 		if m, err = linkedMessageOf(tx, stored, name); err != nil {
 			return err
 		}
+
+		reason, err := e.reasonToSkip(tx, m, maxAgeSeconds, now)
+		if err != nil {
+			return err
+		}
+		if reason != "" {
+			row.Running = false
+			row.GivenUp = true
+			row.LastError = reason
+			h = handlingOf(row)
+			return giveUp(tx, row, fault.Code(reason), now)
+		}
+
 		row.Attempts++
 		row.Running, row.StartedAt, row.NextAttemptAt = true, now, now
 		h, ok = handlingOf(row), true

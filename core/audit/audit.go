@@ -115,7 +115,7 @@ func Events() []Described {
 		{MessageWithheld, "Your policy quarantined a received message; the code invalid_argument means that a rule could not be applied."},
 		{MessageDenied, "Your policy refused an outgoing message, which was not stored."},
 		{MessageContradicted, "The peer rejected your message and then accepted a retry. It stays rejected here, so your thread states differ."},
-		{MessageGivenUp, "A message is no longer passed to your handler, because it failed too often or cannot be decrypted (storage_failed). It stays in the inbox."},
+		{MessageGivenUp, "A message is no longer passed to your handler, because it failed too often, cannot be decrypted (storage_failed), has expired (expired) or is older than --max-age (too_old). It stays in the inbox."},
 		{QuarantineReleased, "You released a message from quarantine into the inbox."},
 		{QuarantineDropped, "You removed a packet or a message from quarantine, or a message was removed because quarantine was full (receiver_capacity)."},
 		{ApprovalHeld, "Your policy held an outgoing message for your approval; the code over_budget means that its budget was used up, and secret_found that it contains a secret."},

@@ -38,7 +38,8 @@ type Condition struct {
 	Version, OurVersion int
 	Identity            string // the store's owner, or "" if it is not bound yet
 	Unhandled           int64  // without the quiet messages
-	GivenUp             int64  // unhandled messages that are no longer retried
+	GivenUp             int64  // unhandled messages that are no longer retried, without Skipped
+	Skipped             int64  // unhandled messages that were expired or too old for the handler
 	Failing             int64  // unhandled messages still retried after ManyFailures or more
 	CutOff              int64  // unhandled messages still retried after ManyCutOffs or more
 	Pending             int64  // Outbox messages without an outcome
@@ -121,7 +122,8 @@ func (c *Condition) read(tx *Tx, now, overdue, ending int64) error {
 		{"SELECT coalesce((SELECT value FROM note WHERE name = 'identity'), '')", nil, &c.Identity},
 		{"SELECT coalesce((SELECT value FROM counter WHERE name = ?), 0)", []any{recreatedAt}, &c.RecreatedAt},
 		{countWaiting, nil, &c.Unhandled},
-		{"SELECT count(*) FROM handling WHERE given_up <> 0", nil, &c.GivenUp},
+		{"SELECT count(*) FROM handling WHERE given_up <> 0 AND last_error NOT IN (?, ?)", []any{SkippedExpired, SkippedTooOld}, &c.GivenUp},
+		{"SELECT count(*) FROM handling WHERE given_up <> 0 AND last_error IN (?, ?)", []any{SkippedExpired, SkippedTooOld}, &c.Skipped},
 		{"SELECT count(*) FROM handling WHERE given_up = 0 AND failures >= ?", []any{ManyFailures}, &c.Failing},
 		{"SELECT count(*) FROM handling WHERE given_up = 0 AND attempts - failures - running >= ?", []any{ManyCutOffs}, &c.CutOff},
 		{"SELECT count(*) FROM outbox WHERE state = 'pending' AND NOT control", nil, &c.Pending},

@@ -18,6 +18,12 @@ type Handling struct {
 	GivenUp         bool
 }
 
+// The values of [Handling.LastError] for a message that was given up because of its age.
+const (
+	SkippedExpired = "expired"
+	SkippedTooOld  = "too_old"
+)
+
 const handlingColumns = `message_id, peer, attempts, failures, started_at, running, last_exit, last_error, next_attempt_at, given_up`
 
 func (h *Handling) fields() []any {

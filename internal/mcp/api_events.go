@@ -268,7 +268,8 @@ func (s *eventStream) report(ctx context.Context, id string, n store.News) error
 	return s.write(id, string(n.Kind), event)
 }
 
-// describeEvent adds the content to a row of news. What has been deleted since is null.
+// describeEvent adds the content to a row of news. What has been deleted since is null. The result
+// is zero for an expired message, which must wake no agent.
 func (c *call) describeEvent(ctx context.Context, n store.News) (result, error) {
 	members := c.withNames(ctx, object{"at": n.At, "peer": n.Peer, "messageId": view.OrNull(n.MessageID), "code": view.OrNull(n.Code)}, n.Peer)
 	if id := c.session.Mailbox().PostID(ctx, n.Peer, n.MessageID); id != "" {
@@ -277,6 +278,9 @@ func (c *call) describeEvent(ctx context.Context, n store.News) (result, error) 
 	switch n.Kind {
 	case store.NewsReceived:
 		m, err := c.findMessage(ctx, n.Peer)
+		if err == nil && m.Expired {
+			return result{}, nil
+		}
 		if members["message"] = nil; err == nil && !m.Outgoing {
 			entry, body := c.describeMessage(ctx, m)
 			entry["body"], members["message"] = json.RawMessage(body), entry

@@ -183,7 +183,7 @@ func resultSchemas() object {
 			object{"agents": arrayOf(record("name:string running:boolean", nil))}),
 		"Outgoing": record(common+outgoing+"acked?:boolean "+warnings, nil),
 		"Message": record(names+"messageId:string direction:string type:string threadId:string? inReplyTo:string? body:object? "+
-			"room?:string roomId?:string postId?:string writtenAt?:integer members?:object "+
+			"room?:string roomId?:string postId?:string writtenAt?:integer validUntil?:integer expired?:boolean ageWarning?:string members?:object "+
 			"from?:string fromAgent?:string? writtenBy?:object sentAt?:integer receivedAt?:integer read?:boolean to?:string queuedAt?:integer state?:string", nil),
 		"Question": record(common+outgoing+"next?:string meanwhile?:strings "+warnings, object{"answer": orNull(reference("Message"))}),
 		"Inbox":    record(common+"cursor?:string? acked?:integer text?:string? nextOffset?:integer? url?:string", object{"messages": arrayOf(reference("Message"))}),

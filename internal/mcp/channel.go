@@ -208,6 +208,9 @@ func (ch *channel) describe(ctx context.Context, e store.News) string {
 		return "- a message from " + e.Peer
 	}
 	line := fmt.Sprintf("- %s from %s", m.Type, m.Peer.ID)
+	if warning := m.AgeWarning(ch.server.session.Now()); warning != "" {
+		line += " (" + warning + ")"
+	}
 	if !ch.server.options.ChannelText {
 		return line
 	}

@@ -39,6 +39,7 @@ func (c *call) describeMessage(ctx context.Context, m mailbox.Message) (entry ob
 		entry["direction"], entry["to"], entry["queuedAt"], entry["state"] = "out", m.Peer.ID, m.At, m.State
 	} else {
 		entry["direction"], entry["from"], entry["sentAt"], entry["receivedAt"], entry["read"] = "in", m.Peer.ID, m.SentAt, m.At, m.Handled
+		c.addAge(entry, m)
 	}
 	c.addWriter(entry, m)
 	if !m.Outgoing && !m.Handled && c.args.boolean("bodies", true) {
@@ -50,13 +51,24 @@ func (c *call) describeMessage(ctx context.Context, m mailbox.Message) (entry ob
 	return c.addNames(ctx, entry, m.Peer), c.describeBody(entry, m.Body)
 }
 
-// addRoom adds the room and the ID of a post. A received post also gets its time of writing,
-// and an own post its members by state.
+// addAge adds the time of writing and the deadline of a received message. A model does not know
+// the present time, so the entry also says in words if the message is old.
+func (c *call) addAge(entry object, m mailbox.Message) {
+	entry["writtenAt"] = m.ShownAt()
+	if m.ValidUntil != 0 {
+		entry["validUntil"] = m.ValidUntil
+		entry["expired"] = m.Expired
+	}
+	if warning := m.AgeWarning(c.session.Now()); warning != "" {
+		entry["ageWarning"] = warning
+	}
+}
+
+// addRoom adds the room and the ID of a post. An own post also gets its members by state.
 func addRoom(entry object, m mailbox.Message) {
 	entry["room"], entry["roomId"], entry["threadId"] = m.Room.Name, m.Room.ID, (*string)(nil)
 	entry["postId"] = m.PostID
 	if !m.Outgoing {
-		entry["writtenAt"] = m.ShownAt()
 		return
 	}
 	members := map[string][]string{}

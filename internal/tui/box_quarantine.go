@@ -30,6 +30,9 @@ func listQuarantine(ctx context.Context, s *app.Session, _ mailbox.Query) ([]ent
 	if err != nil {
 		return nil, false, err
 	}
+
+	now := s.Endpoint().DeadlineClock()
+	newWithheld := func(w core.Withheld, p mailbox.Peer) entry { return withheld{w.Number, mailbox.OfWithheld(w, p, now)} }
 	entries, err := withPeers(ctx, s, messages, func(w core.Withheld) string { return w.From }, newWithheld)
 	return append(entries, entriesOf(packets, func(q core.Quarantined) entry { return failedPacket{q} })...), false, err
 }
@@ -38,10 +41,6 @@ func listQuarantine(ctx context.Context, s *app.Session, _ mailbox.Query) ([]ent
 type withheld struct {
 	number int64
 	msg    mailbox.Message
-}
-
-func newWithheld(w core.Withheld, p mailbox.Peer) entry {
-	return withheld{w.Number, mailbox.Message{Peer: p, Type: w.Type, ThreadID: w.ThreadID, Body: w.Body, Damaged: w.Damaged, At: w.ReceivedAt}}
 }
 
 func (w withheld) id() string { return fmt.Sprint(w.number) }

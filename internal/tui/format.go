@@ -116,6 +116,10 @@ func stateLabel(state string) draw.Line {
 // stateNote explains a state that needs the user's attention, or returns "".
 func stateNote(msg mailbox.Message) string {
 	switch {
+	case msg.Expired, msg.HandlerError == core.SkippedExpired:
+		return "Expired: the sender's deadline has passed."
+	case msg.HandlerError == core.SkippedTooOld:
+		return "It was too old for the handler."
 	case msg.HandlerError != "":
 		return "The handler failed: " + msg.HandlerError
 	case msg.State == core.StateRejected && msg.Type == file.ID && msg.RemoteCode != "":
@@ -222,6 +226,9 @@ func frameMessage(msg mailbox.Message, content *draw.Doc, now time.Time) *draw.D
 	if note := stateNote(msg); note != "" {
 		doc.Text(theme.Warn, "! "+note)
 	}
+	if !msg.Outgoing && msg.ValidUntil != 0 && !msg.Expired {
+		doc.Text(theme.Muted, "Valid until "+minuteOf(msg.ValidUntil, now))
+	}
 	if note := missingNote(msg); note != "" && !isHeld(msg) {
 		doc.Text(theme.Muted, note)
 	}
@@ -242,6 +249,8 @@ func messageRow(msg mailbox.Message) row {
 	}
 	if msg.Outgoing {
 		r.state = messageState(msg)
+	} else if msg.Expired {
+		r.state = stateLabel(core.StateExpired)
 	}
 	return r
 }

@@ -11,7 +11,7 @@ import (
 // In a conversation, section i of the pager is message i of the page.
 
 // index returns the item at position p. Without one, it returns the message that arrived next,
-// or else the last item. The page of a room is sorted by the time of writing, not by position.
+// or else the last item. A page is sorted by the time of writing, not by position.
 func (r *reader) index(p mailbox.Position) int {
 	messages, found := r.page.messages, -1
 	for i := range messages {
@@ -25,9 +25,20 @@ func (r *reader) index(p mailbox.Position) int {
 	return found
 }
 
-// positionsOf returns the positions of the first and the last item.
+// positionsOf returns the ends of the window that loads these items. A room loads by the places
+// in its timeline, and any other conversation by arrival.
 func positionsOf(messages []shownMessage) (from, to mailbox.Position) {
-	return messages[0].Position, messages[len(messages)-1].Position
+	from = messages[0].Position
+	to = messages[len(messages)-1].Position
+	if inRoom := messages[0].place != ""; inRoom {
+		return from, to
+	}
+
+	for i := range messages {
+		from = min(from, messages[i].Position)
+		to = max(to, messages[i].Position)
+	}
+	return from, to
 }
 
 // visible returns the first and the last message that have a line on screen.

@@ -24,7 +24,7 @@ type window struct {
 
 func windowOf(found mailbox.Window) window {
 	w := window{older: found.Older, newer: found.Newer}
-	for _, msg := range found.Messages {
+	for _, msg := range found.InOrderOfWriting() {
 		w.items = append(w.items, shownMessage{Message: msg})
 	}
 	return w
@@ -95,7 +95,19 @@ func (r readRequest) placeOf(ctx context.Context, s *app.Session, at mailbox.Pos
 	return cmp.Or(place, rooms.Newest), err
 }
 
-// firstUnseen returns the position of the first unseen message in the order of reading, or 0.
+// startOfUnseen returns the position of an unseen message, or that of one that arrived later and
+// stands before it.
+func (w window) startOfUnseen(first mailbox.Position) mailbox.Position {
+	for _, item := range w.items {
+		if item.Unseen && item.Position >= first {
+			return item.Position
+		}
+	}
+	return first
+}
+
+// firstUnseen returns the position of the first unseen message, or 0. That of a room is the
+// first in the order of reading, and any other the first that arrived.
 func (c conversation) firstUnseen(ctx context.Context, s *app.Session) (mailbox.Position, error) {
 	folder := cmp.Or(c.Folder, mailbox.Inbox)
 	if !c.isRoom() || folder != mailbox.Inbox {

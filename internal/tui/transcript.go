@@ -51,7 +51,15 @@ func (c conversation) read(ctx context.Context, s *app.Session, r readRequest) (
 	}
 	r.window.From = cmp.Or(unseen, mailbox.Newest)
 	r.window.To = r.window.From
-	p, err := c.readWindow(ctx, s, r, unseen)
+	w, err := c.load(ctx, s, r)
+	if err != nil {
+		return page{}, err
+	}
+	if unseen != 0 && !c.isRoom() {
+		unseen = w.startOfUnseen(unseen)
+	}
+
+	p, err := c.pageOf(ctx, s, r, w, unseen)
 	if n := len(p.messages); n > 0 {
 		p.start = cmp.Or(unseen, p.messages[n-1].Position)
 	}
@@ -63,6 +71,10 @@ func (c conversation) readWindow(ctx context.Context, s *app.Session, r readRequ
 	if err != nil {
 		return page{}, err
 	}
+	return c.pageOf(ctx, s, r, w, divider)
+}
+
+func (c conversation) pageOf(ctx context.Context, s *app.Session, r readRequest, w window, divider mailbox.Position) (page, error) {
 	messages := w.messages()
 	custodians, err := custodiansOf(ctx, s, messages)
 	if err != nil {

@@ -81,7 +81,7 @@ func preview(m mailbox.Message) fragment {
 	if len(start) > previewLength {
 		start = append(start[:previewLength], '…')
 	}
-	return build(`<q dir="auto">{}</q>`, termtext.Line(string(start)))
+	return build(`{}<q dir="auto">{}</q>`, when(m.Expired, "(expired) "), termtext.Line(string(start)))
 }
 
 // author names who wrote a message. What a program wrote never appears as the owner's words.

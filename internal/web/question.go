@@ -19,7 +19,7 @@ func (r *request) openQuestion(t transcript) (mailbox.Message, bool) {
 	for _, e := range slices.Backward(t.entries) {
 		m := e.message
 		switch {
-		case !e.event.isEmpty():
+		case !e.event.isEmpty(), m.Expired:
 		case t.newer, m.Peer.Own, r.now-m.At > questionSeconds, m.Outgoing && !m.Writer.Program:
 			return m, false
 		case m.Outgoing:

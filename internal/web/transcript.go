@@ -24,6 +24,7 @@ type transcript struct {
 	about        fragment
 	entries      []entry // oldest first
 	older, newer bool
+	first, last  string       // the cursors at which the older and the newer page start
 	audience     fragment     // who gets a new message
 	obstacle     string       // why a new message would not arrive, or ""
 	absence      string       // the days from which posts may still come, unless an entry names them
@@ -86,6 +87,10 @@ func (r *request) readTimeline(in room.Room) (t transcript, err error) {
 	for _, e := range p.Entries {
 		t.entries = append(t.entries, entry{cursor: string(e.Cursor), message: e.Post, event: r.event(e)})
 	}
+	if n := len(p.Entries); n > 0 {
+		t.first = string(p.Entries[0].Cursor)
+		t.last = string(p.Entries[n-1].Cursor)
+	}
 	if p.Newer {
 		t.markSeen = r.markShown(t)
 		return t, nil
@@ -142,7 +147,11 @@ func (r *request) readWindow(k mailbox.Key) (t transcript, err error) {
 	}
 	w, err := r.s.Mailbox().Window(r.Context(), q)
 	t.older, t.newer = w.Older, w.Newer
-	for _, m := range w.Messages {
+	if n := len(w.Messages); n > 0 { // the pages follow the arrival, so a late message is on the newest one
+		t.first = fmt.Sprint(w.Messages[0].Position)
+		t.last = fmt.Sprint(w.Messages[n-1].Position)
+	}
+	for _, m := range w.InOrderOfWriting() {
 		t.entries = append(t.entries, entry{cursor: fmt.Sprint(m.Position), message: m})
 	}
 	t.markSeen = r.markShown(t)
@@ -223,7 +232,7 @@ func (r *request) addEntries(b *fragment, k mailbox.Key, t transcript) error {
 		return nil
 	}
 	if t.older {
-		b.add(`<div class="actions"><a class="button" href="{}#new">Older messages{}</a></div>`, r.transcriptURL(k, "before", t.entries[0].cursor), badge(t.unseenPosts.Backlog, "new"))
+		b.add(`<div class="actions"><a class="button" href="{}#new">Older messages{}</a></div>`, r.transcriptURL(k, "before", t.first), badge(t.unseenPosts.Backlog, "new"))
 	}
 	firstUnseen := slices.IndexFunc(t.entries, func(e entry) bool { return e.message.Unseen })
 	for i, e := range t.entries {
@@ -239,7 +248,7 @@ func (r *request) addEntries(b *fragment, k mailbox.Key, t transcript) error {
 		}
 	}
 	if t.newer {
-		b.add(`{}`, keyed("newer", build(`<div class="actions"><a class="button" href="{}">Newer messages</a></div>`, r.transcriptURL(k, "after", t.entries[len(t.entries)-1].cursor))))
+		b.add(`{}`, keyed("newer", build(`<div class="actions"><a class="button" href="{}">Newer messages</a></div>`, r.transcriptURL(k, "after", t.last))))
 	}
 	if t.unseenPosts.Late > 0 {
 		b.add(`{}`, keyed("late", build(`<div class="actions"><a class="button" href="{}#new">Read {} that arrived late</a></div>`,
@@ -269,7 +278,7 @@ func (r *request) message(m mailbox.Message) (b fragment) {
 	if first, ok := r.answered(m); ok {
 		b.add(`<p class="muted">Answers {}: {}</p>`, author(first), preview(first))
 	}
-	b.add(`{}`, r.content(m, foldedQuote))
+	b.add(`{}{}`, r.content(m, foldedQuote), r.deadline(m))
 	if r.needsApproval(m) {
 		b.add(`<p><a href="{}">{}</a></p>`, r.url(signin.HeldPath+m.MessageID), sentence(r.stateText(m)))
 	} else if m.Outgoing {
@@ -277,6 +286,17 @@ func (r *request) message(m mailbox.Message) (b fragment) {
 	}
 	b.add(`</article>`)
 	return b
+}
+
+// deadline shows until when a received message counts, if its sender has said so.
+func (r *request) deadline(m mailbox.Message) fragment {
+	switch {
+	case m.Outgoing || m.ValidUntil == 0:
+		return fragment{}
+	case m.Expired:
+		return build(`<p class="warning">Expired: it was valid until {}.</p>`, r.time(m.ValidUntil))
+	}
+	return build(`<p class="muted">Valid until {}</p>`, r.time(m.ValidUntil))
 }
 
 // mentions tells the author of a post whom it mentions.

@@ -233,9 +233,10 @@ func (r *request) declineInvitation() error {
 func (r *request) withheldCard(w core.Withheld) (b fragment, err error) {
 	peer, err := r.s.Mailbox().PeerNames(r.Context(), w.From)
 	path := fmt.Sprint("/quarantine/", w.Number)
-	b.add(`<h2>From {}</h2>{}<p>Your policy withheld this message. If you release it, your agents and handlers receive it too.</p>
+	m := mailbox.OfWithheld(w, peer, r.s.Endpoint().DeadlineClock())
+	b.add(`<h2>From {}</h2><p class="muted">Written {}</p>{}{}<p>Your policy withheld this message. If you release it, your agents and handlers receive it too.</p>
 <form method="post" action="{}" class="actions"><button class="primary">Release</button><button formaction="{}" class="danger">Delete</button></form>`,
-		name(peer.Name()), r.wholeContent(mailbox.Message{Peer: peer, Type: w.Type, Body: w.Body, Damaged: w.Damaged}), r.url(path+"/release"), r.url(path+"/delete"))
+		name(peer.Name()), r.time(m.WrittenAt), r.wholeContent(m), r.deadline(m), r.url(path+"/release"), r.url(path+"/delete"))
 	return b, err
 }
 

@@ -22,13 +22,18 @@ import (
 
 // Mailbox is a view of one store. It is safe for concurrent use.
 type Mailbox struct {
+	// DeadlineClock decides whether a received message has expired. [New] sets it to its clock.
+	DeadlineClock func() int64
+
 	store   *store.Store
 	now     func() int64
 	causeOf func(*store.Tx, store.OutboxEntry) (access.Cause, error) // may be nil
 }
 
 // New returns the mailbox of a store. The clock returns Unix seconds.
-func New(s *store.Store, clock func() int64) *Mailbox { return &Mailbox{store: s, now: clock} }
+func New(s *store.Store, clock func() int64) *Mailbox {
+	return &Mailbox{DeadlineClock: clock, store: s, now: clock}
+}
 
 // WithCauses makes the mailbox fill in [Message.Cause], and returns it.
 func (b *Mailbox) WithCauses(causeOf func(*store.Tx, store.OutboxEntry) (access.Cause, error)) *Mailbox {
@@ -120,6 +125,7 @@ func (b *Mailbox) read(tx *store.Tx, list []Message, row store.Mail, match match
 		err = b.readOutgoing(tx, &m, row)
 	} else {
 		err = m.readReceived(tx, row)
+		m.Expired = m.ValidUntil != 0 && b.DeadlineClock() >= m.ValidUntil
 	}
 	if m.merged = m.ThreadID != row.ThreadID; err != nil || !match.message(m) {
 		return list, err

@@ -6,7 +6,6 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/store"
-	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
 // Room is the room of a post. It is zero for another message.
@@ -29,22 +28,6 @@ func (m Message) With() Peer {
 		return m.Room.Peer()
 	}
 	return m.Peer
-}
-
-// ShownAt returns the time with which a conversation shows m. For a post, that is when it was
-// written. The author's clock is untrusted, so the result is never later than m.At.
-func (m Message) ShownAt() int64 {
-	if !m.IsPost() {
-		return m.At
-	}
-	at := m.At
-	post, _ := threadid.ParsePost(m.ThreadID)
-	for _, claimed := range []int64{m.SentAt, post.WrittenAt} {
-		if claimed > 0 {
-			at = min(at, claimed)
-		}
-	}
-	return at
 }
 
 // MemberNames is [Mailbox.PeerNames] inside a room. roomID may be "".

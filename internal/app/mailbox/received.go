@@ -15,6 +15,21 @@ func (m Message) Received() core.Message {
 	}
 }
 
+// OfWithheld converts a message in the quarantine. now is [core.Endpoint.DeadlineClock].
+func OfWithheld(w core.Withheld, from Peer, now int64) Message {
+	return Message{
+		Peer:       from,
+		Type:       w.Type,
+		ThreadID:   w.ThreadID,
+		Body:       w.Body,
+		Damaged:    w.Damaged,
+		At:         w.ReceivedAt,
+		WrittenAt:  w.WrittenAt,
+		ValidUntil: w.ValidUntil,
+		Expired:    w.IsExpired(now),
+	}
+}
+
 // RecipientName returns the name of the room, the peer or the own agent that an outgoing message is for.
 func (m Message) RecipientName() string {
 	if m.toAgent != "" && m.toAgent != unnamedAgent {

@@ -83,6 +83,7 @@ type Message struct {
 	FromAgent    string // the own agent that wrote it, or ""
 	SentAt       int64  // the sender's timestamp
 	Handled      bool
+	Expired      bool   // ValidUntil had passed when the message was read
 	HandlerError string // the last failure of a handler, or ""
 
 	// Outgoing messages only; see core.Outgoing.

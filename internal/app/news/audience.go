@@ -80,10 +80,15 @@ func (a Audience) rule() rule {
 	panic("unknown audience " + a)
 }
 
-// wakesNobody reports whether news is about a trashed message, or one that its agent withdrew.
-func wakesNobody(tx *store.Tx, n store.News, _ int64) (bool, error) {
+// wakesNobody reports whether news is about a trashed or expired message, or one that its agent withdrew.
+func wakesNobody(tx *store.Tx, n store.News, now int64) (bool, error) {
 	if n.Kind == store.NewsReceived {
-		return agents.IsTrashed(tx.ForFeature(), agents.Mail{Peer: n.Peer, MessageID: n.MessageID})
+		m := agents.Mail{Peer: n.Peer, MessageID: n.MessageID}
+		expired, err := agents.IsExpired(tx.ForFeature(), m, now)
+		if err != nil || expired {
+			return expired, err
+		}
+		return agents.IsTrashed(tx.ForFeature(), m)
 	}
 	return n.Kind == store.NewsDenied && n.Code == delivery.ReasonWithdrawn, nil
 }

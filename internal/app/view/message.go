@@ -20,11 +20,13 @@ type MessageResult struct {
 	PeerName   *string `json:"peer_name"`
 	Type       string  `json:"type"`
 	State      string  `json:"state"`
-	SentAt     int64   `json:"sent_at"`
+	WrittenAt  int64   `json:"written_at"` // the sender's claim
+	SentAt     int64   `json:"sent_at"`    // when the attempt that arrived was signed
 	ReceivedAt int64   `json:"received_at"`
 	Read       bool    `json:"read"`
 	InReplyTo  *string `json:"in_reply_to"` // the outgoing message, or the post, that this one answers
 	RoomFields
+	Deadline
 	// Damaged says that the stored body does not open; it is null then.
 	Damaged   bool          `json:"damaged"`
 	Untrusted BodyUntrusted `json:"untrusted"`
@@ -60,11 +62,14 @@ type BodyUntrusted struct {
 	Body     json.RawMessage `json:"body"`
 }
 
+// NewMessageResult converts a message that has just arrived, or that a handler is about to get.
 func NewMessageResult(m core.Message) MessageResult {
 	return MessageResult{
 		MessageID: m.MessageID, From: m.From, PeerName: OrNull(m.PeerName), Type: m.Type, State: core.StateReceived,
 		SentAt: m.SentAt, ReceivedAt: m.ReceivedAt, Read: m.Handled, InReplyTo: OrNull(m.InReplyTo), RoomFields: RoomFields{m.Room, m.RoomID, m.PostID},
 		Damaged: m.Damaged, Untrusted: BodyUntrusted{OrNull(m.ThreadID), m.Body.Canonical()}, WrittenBy: NewWrittenBy(m.Writer),
+		WrittenAt: m.WrittenAt,
+		Deadline:  Deadline{ValidUntil: m.ValidUntil},
 	}
 }
 
@@ -112,8 +117,13 @@ func (r MessageResult) Render(p *Page) {
 	if r.InReplyTo != nil {
 		p.Row("answers", *r.InReplyTo)
 	}
+	p.Row("written", p.Time(r.WrittenAt))
 	p.Row("signed", p.Time(r.SentAt))
 	p.Row("received", p.Time(r.ReceivedAt))
+	r.Deadline.Row(p)
+	if warning := r.times().AgeWarning(p.Now()); warning != "" && p.Automatic {
+		p.Row("note", warning)
+	}
 	if r.Type == file.ID {
 		p.Row("to save it", "ace file save "+p.PostOrMessageID(r.PostID, r.MessageID))
 	}

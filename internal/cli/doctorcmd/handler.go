@@ -16,7 +16,12 @@ func (c *checkup) examineHandler(ctx context.Context) {
 	}
 	if n := c.condition.GivenUp; n > 0 {
 		f := c.add(severityProblem, "handler_given_up", "The handler failed too often and no longer gets %s.", messageCount(n))
-		c.adviseUnack(ctx, f, func(h core.Handling) bool { return h.GivenUp })
+		c.adviseUnack(ctx, f, func(h core.Handling) bool { return h.GivenUp && !h.IsSkipped() })
+	}
+	if n := c.condition.Skipped; n > 0 {
+		f := c.add(severityWarning, "handler_skipped", "The listener has kept %s from the handler, because of a deadline or --max-age.", messageCount(n))
+		f.advise("ace inbox list --unhandled shows each message, ace ack MESSAGE_ID dismisses it, and ace unack MESSAGE_ID passes it to the handler unless it has expired")
+		c.fixMessages(ctx, f, "ack", core.Handling.IsSkipped)
 	}
 	if n := c.condition.Failing; n > 0 {
 		f := c.add(severityWarning, "handler_failing", "The handler has failed at least %d times on %s. Later messages from the same sender are waiting.", store.ManyFailures, messageCount(n))

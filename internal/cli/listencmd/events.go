@@ -75,7 +75,8 @@ type (
 
 func listenEvents() []any {
 	return []any{
-		readyEvent{}, messageEvent{}, handledEvent{}, handlerFailedEvent{}, receiptEvent{}, requestEvent{}, contactEvent{}, connectionEvent{},
+		readyEvent{}, messageEvent{}, handledEvent{}, handlerFailedEvent{}, handlerSkippedEvent{},
+		receiptEvent{}, requestEvent{}, contactEvent{}, connectionEvent{},
 		relayEvent{}, upkeepEvent{}, configurationEvent{}, meshEvent{}, meshStartedEvent{}, endEvent{}, command.ErrorEvent{},
 	}
 }
@@ -97,7 +98,16 @@ func (e readyEvent) Render(p *view.Page) {
 }
 
 func (e messageEvent) Render(p *view.Page) {
-	p.Line("%s\t%s\t%s\t%s", p.Time(e.ReceivedAt), e.Author(p), p.PostOrMessageID(e.PostID, e.MessageID), p.Quote(e.Preview()))
+	e.renderLine(p, p.Quote(e.Preview()))
+}
+
+func (e messageEvent) renderLine(p *view.Page, text string) {
+	if !p.TTY {
+		e.SayAge(p)
+	} else if e.IsLate() {
+		text = "(written " + p.At(e.WrittenAt) + ") " + text
+	}
+	p.Line("%s\t%s\t%s\t%s", p.Time(e.ReceivedAt), e.Author(p), p.PostOrMessageID(e.PostID, e.MessageID), text)
 }
 
 func (e receiptEvent) Render(p *view.Page) {
@@ -141,7 +151,7 @@ type (
 )
 
 func (e bareMessageEvent) Render(p *view.Page) {
-	p.Line("%s\t%s\t%s\t(left out)", p.Time(e.ReceivedAt), e.Author(p), p.PostOrMessageID(e.PostID, e.MessageID))
+	e.renderLine(p, "(left out)")
 }
 
 func (e bareRequestEvent) Render(p *view.Page) {

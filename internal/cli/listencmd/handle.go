@@ -30,6 +30,7 @@ type handlerOptions struct {
 	timeout        time.Duration
 	concurrency    int
 	attempts       int
+	maxAge         time.Duration    // 0 for no limit
 	command        *handler.Command // nil for none
 	webhook        webhookOptions
 }
@@ -51,6 +52,7 @@ func (o *handlerOptions) addFlags(c *cobra.Command) {
 	command.DurationVar(f, &o.timeout, "exec-timeout", defaultExecTimeout, "stop a handler that runs longer than `DURATION`")
 	f.IntVar(&o.concurrency, "exec-concurrency", defaultExecConcurrency, fmt.Sprintf("handle messages from up to `N` senders concurrently, at most %d", handler.MaxConcurrency))
 	f.IntVar(&o.attempts, "exec-attempts", 0, "give up on a message after `N` failures; 0 means never")
+	command.DurationVar(f, &o.maxAge, "max-age", 0, "keep messages that were written more than `DURATION` ago from the handler")
 }
 
 // check validates the flags and finds the handler. It expands "~" in args[0].
@@ -78,6 +80,10 @@ func (o *handlerOptions) check(a *command.Invocation, args []string, dash int) (
 		return apperr.SetHint(apperr.Usagef("--exec needs a command"), "%s", example)
 	case len(args) == 0 && !posts && (o.timeout != defaultExecTimeout || o.concurrency != defaultExecConcurrency || o.attempts != 0):
 		return apperr.SetHint(apperr.Usagef("--exec-timeout, --exec-concurrency and --exec-attempts need --exec or --exec-json, or --webhook"), "%s", example)
+	case len(args) == 0 && !posts && o.maxAge != 0:
+		return apperr.SetHint(apperr.Usagef("--max-age needs --exec, --exec-json or --webhook"), "for example: ace listen --max-age 1h --exec -- ./answer")
+	case o.maxAge != 0 && o.maxAge < time.Second:
+		return apperr.Usagef("--max-age must be at least 1s, or 0 for no limit")
 	case o.timeout <= 0:
 		return apperr.Usagef("--exec-timeout must be greater than 0")
 	case o.attempts < 0:
@@ -239,6 +245,8 @@ func (l *listener) runQueue(ctx context.Context, s *app.Session) error {
 		Endpoint: s.Endpoint(), Changes: l.agent.Changes(s.Changes(ctx)), Input: l.o.input, Environ: handlerEnviron(l.app, s), Types: l.o.types,
 		Concurrency: l.o.concurrency, Timeout: l.o.timeout, Attempts: l.o.attempts, On: l.onHandled, Line: handlerLine(l.app),
 		FileDir: l.handlerPath(app.HandlerFiles), Agent: l.agent,
+		MaxAge:    l.o.maxAge,
+		OnSkipped: l.onSkipped,
 	}
 	var err error
 	if c.Webhook, err = l.o.webhook.open(ctx, l.app, s.Identity()); err != nil {

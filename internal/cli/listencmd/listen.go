@@ -65,6 +65,16 @@ If the handler is missing at startup, ace exits with 2. With --forever it exits
 with 30, so that a service manager tries again. It also does so if the data
 folder has no identities, because the folder may not be mounted yet.
 
+OLD MESSAGES
+A message can arrive weeks after it was written. ACE_WRITTEN_AT has the sender's
+time of writing in Unix seconds; ACE_SENT_AT is only the time of its last retry.
+ACE_VALID_UNTIL has the sender's deadline, if there is one.
+
+No handler starts for a message that has expired or is older than --max-age. It
+stays in ace inbox list --unhandled, and you are notified. After ace unack, the
+handler gets a message that was too old, but never an expired one. A private
+message that an earlier release or another client has retried still looks new.
+
 WEBHOOKS
 --webhook URL is a handler that posts each message as JSON, signed as the
 Standard Webhooks specification says. A 2xx status counts as exit status 0.

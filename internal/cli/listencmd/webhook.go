@@ -109,7 +109,11 @@ func (o handlerOptions) webhookWords(a *command.Invocation) ([]string, error) {
 }
 
 func (o handlerOptions) limitWords() []string {
-	return []string{"--exec-timeout", span.String(o.timeout), "--exec-concurrency", strconv.Itoa(o.concurrency), "--exec-attempts", strconv.Itoa(o.attempts)}
+	words := []string{"--exec-timeout", span.String(o.timeout), "--exec-concurrency", strconv.Itoa(o.concurrency), "--exec-attempts", strconv.Itoa(o.attempts)}
+	if o.maxAge > 0 {
+		words = append(words, "--max-age", span.String(o.maxAge))
+	}
+	return words
 }
 
 // webhookPayload returns a message in the envelope that Standard Webhooks recommends.

@@ -43,11 +43,14 @@ type handlingResult struct {
 	LastAttemptAt int64   `json:"last_attempt_at"`
 	NextAttemptAt *int64  `json:"next_attempt_at"` // null while running and after giving up
 	GivenUp       bool    `json:"given_up"`
+
+	skipped bool
 }
 
 func newHandlingResult(h core.Handling) *handlingResult {
 	r := &handlingResult{
 		Attempts: h.Attempts, Failures: h.Failures, Running: h.Running, LastAttemptAt: h.StartedAt, GivenUp: h.GivenUp, Reason: view.OrNull(h.LastError),
+		skipped: h.IsSkipped(),
 	}
 	if h.Failures > 0 {
 		r.LastExit = &h.LastExit
@@ -63,6 +66,8 @@ func (r *handlingResult) next(p *view.Page) string {
 	switch {
 	case r == nil:
 		return "-"
+	case r.skipped && p.TTY:
+		return "skipped"
 	case r.GivenUp:
 		return "given up"
 	case r.CutOff && p.TTY:
@@ -131,7 +136,7 @@ func newInboxList(ctx context.Context, a *command.Invocation, s *app.Session, me
 	for i, m := range messages {
 		label := labels[mail[i]]
 		list[i] = inboxEntry{
-			MessageResult: view.NewMessageResult(m.Received()),
+			MessageResult: view.NewReceivedResult(m),
 			Handling:      handling[mail[i]],
 			Agent:         view.OrNull(label.Agent),
 			FromAgent:     view.OrNull(label.Author),
@@ -145,19 +150,21 @@ func newInboxList(ctx context.Context, a *command.Invocation, s *app.Session, me
 type inboxList []inboxEntry
 
 func (r inboxList) Render(p *view.Page) {
-	p.Head("MESSAGE", "FROM", "RECEIVED", "", "TEXT")
+	p.Head("MESSAGE", "FROM", "WRITTEN", "", "TEXT")
 	for _, m := range r {
 		p.Row(m.columns(p)...)
+		sayAge(p, m.MessageResult)
 	}
 }
 
 // Render writes the entry as a line of --follow.
 func (m inboxEntry) Render(p *view.Page) {
 	streamRow(p, []int{0, peerWidth, timeWidth, len("new")}, m.columns(p)...)
+	sayAge(p, m.MessageResult)
 }
 
 func (m inboxEntry) columns(p *view.Page) []string {
-	columns := []string{p.PostOrMessageID(m.PostID, m.MessageID), m.Author(p), p.Time(m.ReceivedAt)}
+	columns := []string{p.PostOrMessageID(m.PostID, m.MessageID), m.Author(p), m.time(p)}
 	if !p.TTY { // the state is always "received", so only a pipe has that column
 		columns = append(columns, m.State)
 	}
@@ -166,6 +173,21 @@ func (m inboxEntry) columns(p *view.Page) []string {
 		mark = ""
 	}
 	return append(columns, mark, m.preview(p))
+}
+
+// time returns the time of writing. A pipe keeps its released column, the time of arrival.
+func (m inboxEntry) time(p *view.Page) string {
+	if p.TTY {
+		return p.Time(m.WrittenAt)
+	}
+	return p.Time(m.ReceivedAt)
+}
+
+// sayAge adds what the fixed columns of a pipe cannot say.
+func sayAge(p *view.Page, m view.MessageResult) {
+	if !p.TTY {
+		m.SayAge(p)
+	}
 }
 
 // preview returns the last column. On a terminal it starts with the message's agents.
@@ -179,13 +201,18 @@ func (m inboxEntry) preview(p *view.Page) string {
 
 // preview returns a message's content as the last column of a row.
 func preview(p *view.Page, m view.MessageResult) string {
-	switch {
-	case m.Damaged:
+	if m.Damaged {
 		return view.Damaged
-	case p.TTY && m.Type != profile.TextType:
-		return p.Quote("[" + userinput.ShortName(m.Type) + "] " + m.Preview())
 	}
-	return p.Quote(m.Preview())
+
+	text := m.Preview()
+	if p.TTY && m.Type != profile.TextType {
+		text = "[" + userinput.ShortName(m.Type) + "] " + text
+	}
+	if p.TTY && m.Expired {
+		text = "[expired] " + text
+	}
+	return p.Quote(text)
 }
 
 // unhandledList is the list with a handler's attempts.
@@ -194,12 +221,13 @@ type unhandledList struct{ inboxList }
 func (r unhandledList) MarshalJSON() ([]byte, error) { return json.Marshal(r.inboxList) }
 
 func (r unhandledList) Render(p *view.Page) {
-	p.Head("MESSAGE", "FROM", "RECEIVED", "ATTEMPTS", "LAST FAILURE", "NEXT", "TEXT")
+	p.Head("MESSAGE", "FROM", "WRITTEN", "ATTEMPTS", "LAST FAILURE", "NEXT", "TEXT")
 	for _, m := range r.inboxList {
 		attempts, failure := "0", "-"
 		if h := m.Handling; h != nil {
 			attempts, failure = fmt.Sprint(h.Attempts), view.OrDash(h.Reason)
 		}
-		p.Row(p.PostOrMessageID(m.PostID, m.MessageID), m.Author(p), p.Time(m.ReceivedAt), attempts, failure, m.Handling.next(p), m.preview(p))
+		p.Row(p.PostOrMessageID(m.PostID, m.MessageID), m.Author(p), m.time(p), attempts, failure, m.Handling.next(p), m.preview(p))
+		sayAge(p, m.MessageResult)
 	}
 }

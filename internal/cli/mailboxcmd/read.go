@@ -73,10 +73,11 @@ func runRead(ctx context.Context, a *command.Invocation, ids []string, o readOpt
 			return apperr.DefaultHint(rooms.Of(s).ExplainMissing(ctx, err, id), "ace search in:all shows the message IDs; --from PEER selects a sender")
 		}
 
-		shown := view.NewMessageResult(m.Received())
+		shown := view.NewReceivedResult(m)
 		var result view.Result = shown
 		if o.raw {
 			result = rawBody{shown}
+			shown.SayAge(a.NewPage(nil))
 		}
 		switch err := a.Print(result); {
 		case err != nil:

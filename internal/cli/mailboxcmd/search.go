@@ -1,7 +1,6 @@
 package mailboxcmd
 
 import (
-	"cmp"
 	"context"
 	"strings"
 
@@ -116,12 +115,13 @@ type searchHit struct {
 	Peer      string  `json:"peer"`
 	PeerName  *string `json:"peer_name"`
 	view.RoomFields
+	view.Deadline
 	InReplyTo *string            `json:"in_reply_to"`
 	Type      string             `json:"type"`
 	State     string             `json:"state"`
 	Folder    mailbox.Folder     `json:"folder"`
 	At        int64              `json:"at"`                   // when it was received or queued
-	WrittenAt int64              `json:"written_at,omitempty"` // of a post
+	WrittenAt int64              `json:"written_at,omitempty"` // never later than At
 	Shared    *view.SharedClaim  `json:"shared,omitempty"`
 	WrittenBy *view.WrittenBy    `json:"written_by,omitempty"`
 	Damaged   bool               `json:"damaged"`
@@ -134,12 +134,11 @@ func newSearchHit(m mailbox.Message) searchHit {
 		Type: m.Type, State: m.State, Folder: m.Folder, At: m.At, Damaged: m.Damaged, WrittenBy: view.NewWrittenBy(m.Writer),
 		RoomFields: view.RoomFields{Room: m.Room.Name, RoomID: m.Room.ID, PostID: m.PostID}, InReplyTo: view.OrNull(m.InReplyTo),
 		Untrusted: view.BodyUntrusted{ThreadID: view.OrNull(m.ThreadID), Body: m.Body.Canonical()},
+		WrittenAt: m.ShownAt(),
+		Deadline:  view.NewDeadline(m),
 	}
 	if m.Outgoing {
 		h.Direction = "out"
-	}
-	if m.IsPost() {
-		h.WrittenAt = m.ShownAt()
 	}
 	return h
 }
@@ -162,11 +161,25 @@ type searchHits []searchHit
 
 func (r searchHits) Render(p *view.Page) {
 	for _, h := range r {
-		text := preview(p, view.MessageResult{Type: h.Type, Damaged: h.Damaged, Untrusted: h.Untrusted})
+		content := view.MessageResult{
+			MessageID: h.MessageID,
+			Type:      h.Type,
+			Damaged:   h.Damaged,
+			Untrusted: h.Untrusted,
+			Deadline:  h.Deadline,
+		}
+		if h.Expired {
+			sayAge(p, content)
+		}
+
+		text := preview(p, content)
 		if h.Shared != nil {
 			text = "[shared as written by " + termtext.Line(h.Shared.Untrusted.AuthorName) + "] " + text
 		}
-		at := p.Time(cmp.Or(h.WrittenAt, h.At))
+		at := p.Time(h.WrittenAt)
+		if !p.TTY && h.RoomID == "" { // a pipe keeps its released column
+			at = p.Time(h.At)
+		}
 		direction := map[string]string{"in": "from", "out": "to"}[h.Direction]
 		if !p.TTY {
 			p.Row(h.MessageID, direction, h.peer(p), at, h.State, string(h.Folder), text)

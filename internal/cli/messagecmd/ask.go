@@ -203,9 +203,12 @@ func sayWhoAnswered(a *command.Invocation, answer mailbox.Message) {
 }
 
 func writeAnswer(a *command.Invocation, answer mailbox.Message) error {
+	result := view.NewReceivedResult(answer)
 	if a.Flags.JSON {
-		return a.PrintJSON(view.NewMessageResult(answer.Received()))
+		return a.PrintJSON(result)
 	}
+
+	result.SayAge(a.NewPage(nil))
 	switch answer.Type {
 	case config.ProfileText:
 	case file.ID:

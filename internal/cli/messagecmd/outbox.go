@@ -267,7 +267,7 @@ func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error 
 		result.OriginalBody = review.Original.Canonical()
 	}
 	if asked, ok := answeredBy(ctx, s, entry); ok {
-		result.Answers, result.answersText = new(view.NewMessageResult(asked.Received())), asked.Text()
+		result.Answers, result.answersText = new(view.NewReceivedResult(asked)), asked.Text()
 	}
 	for _, c := range custodians {
 		result.Custody = append(result.Custody, view.NewCustodianResult(c))

@@ -122,6 +122,8 @@ type quarantineLine struct {
 	PeerName  *string `json:"peer_name"`
 	Type      *string `json:"type"`
 	SentAt    *int64  `json:"sent_at"`
+	WrittenAt int64   `json:"written_at,omitempty"` // only of a message
+	view.Deadline
 	// Damaged reports that the stored body of a message cannot be decrypted.
 	Damaged   bool                `json:"damaged"`
 	Untrusted quarantineUntrusted `json:"untrusted"`
@@ -149,11 +151,13 @@ func newQuarantineLine(q core.Quarantined) quarantineLine {
 	return line
 }
 
-func newWithheldLine(m core.Withheld) quarantineLine {
+func newWithheldLine(m core.Withheld, now int64) quarantineLine {
 	return quarantineLine{
 		Number: m.Number, Kind: kindMessage, State: core.StateQuarantined, Code: apperr.ReasonDeniedByPolicy, At: m.ReceivedAt, Bytes: len(m.Body.Canonical()),
 		MessageID: &m.MessageID, From: &m.From, PeerName: view.OrNull(m.PeerName), Type: &m.Type, SentAt: &m.SentAt, Damaged: m.Damaged,
 		Untrusted: quarantineUntrusted{ThreadID: view.OrNull(m.ThreadID)},
+		WrittenAt: m.WrittenAt,
+		Deadline:  view.Deadline{ValidUntil: m.ValidUntil, Expired: m.IsExpired(now)},
 	}
 }
 
@@ -192,7 +196,9 @@ func (r quarantineDetail) Render(p *view.Page) {
 		if r.Untrusted.ThreadID != nil {
 			p.Row("thread", termtext.Line(*r.Untrusted.ThreadID))
 		}
+		p.Row("written", p.Time(r.WrittenAt))
 		p.Row("signed", p.Time(*r.SentAt))
+		r.Deadline.Row(p)
 		if r.Damaged {
 			p.Row("body", view.Damaged)
 			return
@@ -226,7 +232,7 @@ func quarantined(ctx context.Context, s *app.Session) (all []quarantineDetail, e
 	}
 	messages, err := s.Endpoint().Withheld(ctx)
 	for _, m := range messages {
-		line := newWithheldLine(m)
+		line := newWithheldLine(m, s.Endpoint().DeadlineClock())
 		line.Untrusted.Body = m.Body.Canonical()
 		all = append(all, quarantineDetail{quarantineLine: line})
 	}
@@ -304,7 +310,10 @@ func runQuarantineRelease(ctx context.Context, a *command.Invocation, numbers []
 		if err != nil {
 			return err
 		}
-		return a.Print(view.NewMessageResult(m))
+
+		released := view.NewMessageResult(m)
+		released.Expired = m.IsExpired(s.Endpoint().DeadlineClock())
+		return a.Print(released)
 	})
 }
 

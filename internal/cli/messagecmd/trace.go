@@ -236,6 +236,10 @@ func (e traceEvent) sentence(p *view.Page) string {
 // givenUp describes why the handler stopped retrying a message.
 func (e traceEvent) givenUp() string {
 	switch {
+	case view.OrDash(e.Code) == core.SkippedExpired:
+		return "kept from the handler: its deadline has passed"
+	case view.OrDash(e.Code) == core.SkippedTooOld:
+		return "kept from the handler: it is older than --max-age"
 	case e.Code != nil || e.Count == nil:
 		return "given up: its body cannot be decrypted"
 	case e.Attempt == nil:

@@ -28,7 +28,7 @@ func newWaitMessageCmd(a *command.Invocation) *cobra.Command {
 		Short: "Wait for a message",
 		Long: `Wait for an unhandled message and print the oldest one. It may already be in the
 inbox; use --since to skip older messages. Without --mark-read the message stays
-unhandled, so the next wait finds it again.`,
+unhandled, so the next wait finds it again. An expired message ends no wait.`,
 		Example: "  ace wait message --from bob --timeout 10m --mark-read --json",
 	}
 	f := c.Flags()
@@ -63,6 +63,10 @@ func nextMessage(ctx context.Context, s *app.Session, wanted mailbox.Filter) (ma
 // takeMessage reports whether a wanted message ends the wait, and claims it for the caller's agent.
 // An agent gets a post that wakes nobody only if it waits for that room.
 func takeMessage(ctx context.Context, s *app.Session, m mailbox.Message, wanted mailbox.Filter) (bool, error) {
+	if m.Expired {
+		return false, nil
+	}
+
 	agent := s.Agent(ctx)
 	if agent == nil && wanted.Agent == "" {
 		return !m.Damaged, nil
@@ -129,7 +133,7 @@ func runWaitMessage(ctx context.Context, a *command.Invocation, o waitMessageOpt
 	if err != nil {
 		return whenDeadline(err, "no message arrived; wait longer with --timeout")
 	}
-	if err := a.Print(view.NewMessageResult(m.Received())); err != nil || !o.markRead {
+	if err := a.Print(view.NewReceivedResult(m)); err != nil || !o.markRead {
 		return err
 	}
 	return s.Endpoint().MarkHandled(ctx, m.Peer.ID, m.MessageID)

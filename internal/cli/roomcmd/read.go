@@ -166,6 +166,7 @@ type post struct {
 	From      string  `json:"from"`
 	PeerName  *string `json:"peer_name"` // null for an own post
 	view.RoomFields
+	view.Deadline
 	InReplyTo *string            `json:"in_reply_to"`
 	Type      string             `json:"type"`
 	State     string             `json:"state"`
@@ -194,6 +195,7 @@ func newPost(m mailbox.Message, self string) post {
 		RoomFields: view.RoomFields{Room: m.Room.Name, RoomID: m.Room.ID, PostID: m.PostID}, InReplyTo: view.OrNull(m.InReplyTo),
 		Type: m.Type, State: m.State, At: m.At, WrittenAt: m.ShownAt(), Damaged: m.Damaged, WrittenBy: view.NewWrittenBy(m.Writer),
 		Untrusted: view.BodyUntrusted{ThreadID: view.OrNull(m.ThreadID), Body: m.Body.Canonical()},
+		Deadline:  view.NewDeadline(m),
 	}
 	if m.Outgoing {
 		r.Direction, r.From, r.PeerName = "out", self, nil
@@ -227,6 +229,9 @@ func (r post) progress(p *view.Page) string {
 
 func (r post) render(p *view.Page) {
 	head := []string{p.PostOrMessageID(r.PostID, r.MessageID), r.author(p), p.Time(r.WrittenAt)}
+	if r.Expired {
+		head = append(head, "expired")
+	}
 	if r.InReplyTo != nil {
 		head = append(head, "answers "+p.PostOrMessageID(r.answeredPostID, *r.InReplyTo))
 	}

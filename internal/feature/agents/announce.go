@@ -47,7 +47,7 @@ func (v view) unannounced(tx SQL, to Audience) ([]route, error) {
 	if v.instance == "" {
 		return nil, nil
 	}
-	list, err := unhandledFor(tx, v.key(to), v.gets)
+	list, err := unhandledFor(tx, v.key(to), func(r route) bool { return !v.hasExpired(r) && v.gets(r) })
 	if to.Running == nil {
 		return list, err
 	}

@@ -25,7 +25,8 @@ type Post struct {
 	// likeliest first. The agents need not exist.
 	Mentioned [][]string
 
-	writer store.Writer // of an own post
+	writer     store.Writer // of an own post
+	validUntil int64        // the author's deadline, or 0
 }
 
 // PostReader completes the record of a post with the message that is or delivers it.
@@ -77,7 +78,15 @@ func (r *Registry) notify(tx *feature.Tx, p Post, to route, threadID, text strin
 	if has, err := tx.Row("SELECT 1 FROM agent_notice WHERE post = ? AND agent = ?", []any{p.ID, to.agent}, new(int64)); err != nil || has {
 		return err
 	}
-	m := feature.Message{ID: suite.NewMessageID(), Peer: to.Peer, Type: profile.TextType, ThreadID: threadID, Body: profile.TextBody(text)}
+	m := feature.Message{
+		ID:         suite.NewMessageID(),
+		Peer:       to.Peer,
+		Type:       profile.TextType,
+		ThreadID:   threadID,
+		Body:       profile.TextBody(text),
+		WrittenAt:  p.WrittenAt, // the notice of an old post must not look new
+		ValidUntil: p.validUntil,
+	}
 	if err := storeOwn(tx, m, to, p.writer); err != nil {
 		return err
 	}
@@ -103,6 +112,8 @@ func (r *Registry) wakeOwn(tx *feature.Tx, record store.Post, m feature.Message,
 	if err != nil {
 		return err
 	}
+	p.validUntil = m.ValidUntil
+
 	from := route{author: unnamed}
 	from.Peer = p.Author
 	_, err = tx.Row("SELECT agent, instance FROM agent_outgoing WHERE message_id = ? AND agent <> ''", []any{p.MessageID}, &from.author, &from.authorInstance)

@@ -46,6 +46,7 @@ func Hooks(self func() string, registry func() *Registry, caller func(context.Co
 			if err != nil {
 				return err
 			}
+			p.validUntil = m.ValidUntil
 			return registry().received(tx, m, p, self())
 		},
 	}

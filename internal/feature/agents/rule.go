@@ -26,7 +26,7 @@ type route struct {
 	messageType                     string
 	handled                         bool
 	agent, instance, holder, readBy string
-	claimedAt                       int64
+	claimedAt, validUntil           int64
 	reported                        State
 	isLocal                         bool // see the table agent
 	author, authorInstance          string
@@ -36,14 +36,15 @@ const (
 	routeColumns = `m.peer, m.message_id, m.received_at, m.type, m.handled <> 0, coalesce(r.agent, ''), coalesce(r.instance, ''),
 		coalesce(r.holder, ''), coalesce(r.read_by, ''), coalesce(r.claimed_at, 0), coalesce(r.reported, ''),
 		coalesce((SELECT local FROM agent WHERE name = r.agent), 0), coalesce(r.author, ''), coalesce(r.author_instance, ''),
-		coalesce((` + noticeRoom + ` WHERE n.message_id = m.message_id AND n.peer = m.peer), (SELECT mail.peer FROM mail WHERE mail.source = m.seq), '')`
+		coalesce((` + noticeRoom + ` WHERE n.message_id = m.message_id AND n.peer = m.peer), (SELECT mail.peer FROM mail WHERE mail.source = m.seq), ''),
+		m.valid_until`
 	routeJoin = ` LEFT JOIN agent_mail r ON r.message_id = m.message_id AND r.peer = m.peer`
 )
 
 func (r *route) fields() []any {
 	return []any{
 		&r.Peer, &r.MessageID, &r.ReceivedAt, &r.messageType, &r.handled, &r.agent, &r.instance, &r.holder, &r.readBy, &r.claimedAt, (*string)(&r.reported),
-		&r.isLocal, &r.author, &r.authorInstance, &r.conversation,
+		&r.isLocal, &r.author, &r.authorInstance, &r.conversation, &r.validUntil,
 	}
 }
 

@@ -17,7 +17,7 @@ const byCommand = "-"
 // State says whether an agent can get a message, and whether it has. Its values are stored.
 type State string
 
-// The states. A message that is for no agent in particular has the state "".
+// The states. A message that is for no agent in particular, or has expired, has the state "".
 const (
 	Confined  State = "confined"  // no token of the agent may read it, so it is the owner's
 	Stopped   State = "stopped"   // the agent does not run
@@ -41,7 +41,7 @@ func (v view) state(r route) (agent string, s State) {
 		agent = r.holder
 	}
 	switch {
-	case agent == "" || agent == unnamed:
+	case agent == "" || agent == unnamed || v.hasExpired(r):
 		return "", ""
 	case r.handled:
 		return agent, Handled

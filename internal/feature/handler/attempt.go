@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
+	"github.com/ace-toolkit/ace/internal/feature/notify"
 )
 
 // maxSaveAttempts limits the attempts, one second apart, to save a result while
@@ -38,9 +39,13 @@ func (q *Queue) handle(ctx context.Context, from, id string) ended {
 		}
 		return e
 	}
-	m, h, wait, ok, err := q.Endpoint.BeginHandling(ctx, from, id)
+	m, h, wait, ok, err := q.Endpoint.BeginHandlingWithin(ctx, from, id, int64(q.MaxAge/time.Second))
 	if err != nil {
 		e.err, e.wait = err, 1
+		return e
+	}
+	if h.IsSkipped() {
+		e.err = q.reportSkipped(context.WithoutCancel(ctx), m, h.LastError)
 		return e
 	}
 	if !ok {
@@ -59,6 +64,23 @@ func (q *Queue) handle(ctx context.Context, from, id string) ended {
 		e.wait = 1 // the shortest delay; BeginHandling then reports the remainder
 	}
 	return e
+}
+
+// reportSkipped tells the owner and the caller that a message was kept from the handler. The line
+// is the same for all messages, so that a backlog causes one notice.
+func (q *Queue) reportSkipped(ctx context.Context, m core.Message, reason string) error {
+	line := "Your handler did not get mail that is older than --max-age."
+	if reason == core.SkippedExpired {
+		line = "Mail has expired before your handler could finish with it."
+	}
+	err := q.Endpoint.Store().Update(ctx, func(tx *store.Tx) error {
+		return notify.Owner(tx, line+" See ace inbox list --unhandled.", q.Endpoint.DeadlineClock())
+	})
+
+	if q.OnSkipped != nil {
+		q.OnSkipped(m, reason)
+	}
+	return err
 }
 
 func (q *Queue) attempt(ctx context.Context, m core.Message, h core.Handling) Result {

@@ -14,7 +14,7 @@ import (
 func Variables() []string {
 	return []string{
 		"ACE_MESSAGE_ID", "ACE_FROM", "ACE_TYPE", "ACE_THREAD_ID", "ACE_SENT_AT", "ACE_RECEIVED_AT", "ACE_IDENTITY", "ACE_ATTEMPT", fileVariable,
-		"ACE_ROOM", "ACE_ROOM_ID", "ACE_POST_ID", "ACE_IN_REPLY_TO", "ACE_WRITTEN_BY",
+		"ACE_ROOM", "ACE_ROOM_ID", "ACE_POST_ID", "ACE_IN_REPLY_TO", "ACE_WRITTEN_BY", "ACE_WRITTEN_AT", "ACE_VALID_UNTIL",
 	}
 }
 
@@ -39,6 +39,7 @@ func environment(base []string, identity string, m core.Message, attempt int) []
 		"ACE_MESSAGE_ID="+m.MessageID,
 		"ACE_FROM="+m.From,
 		"ACE_TYPE="+m.Type,
+		"ACE_WRITTEN_AT="+strconv.FormatInt(m.WrittenAt, 10),
 		"ACE_SENT_AT="+strconv.FormatInt(m.SentAt, 10),
 		"ACE_RECEIVED_AT="+strconv.FormatInt(m.ReceivedAt, 10),
 		"ACE_IDENTITY="+identity,
@@ -46,6 +47,9 @@ func environment(base []string, identity string, m core.Message, attempt int) []
 	)
 	if _, generated := threadid.Parse(m.ThreadID); generated || isPlain(m.ThreadID) {
 		env = append(env, "ACE_THREAD_ID="+m.ThreadID)
+	}
+	if m.ValidUntil != 0 {
+		env = append(env, "ACE_VALID_UNTIL="+strconv.FormatInt(m.ValidUntil, 10))
 	}
 	if m.RoomID != "" {
 		env = append(env, "ACE_ROOM="+m.Room, "ACE_ROOM_ID="+m.RoomID, "ACE_POST_ID="+m.PostID)

@@ -58,6 +58,11 @@ type Config struct {
 	// Attempts is the number of failures after which a message is skipped and left
 	// unhandled. 0 means no limit.
 	Attempts int
+	// MaxAge, if not 0, is the time after its writing at which a message is skipped.
+	MaxAge time.Duration
+	// OnSkipped, if not nil, is called concurrently for each message that is expired or too old.
+	// The reason is [core.SkippedExpired] or [core.SkippedTooOld].
+	OnSkipped func(m core.Message, reason string)
 	// On is called after the result of a run is saved.
 	On func(Result)
 	// Line, if not nil, is called concurrently with each line of handler output.

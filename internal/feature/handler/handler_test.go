@@ -468,7 +468,7 @@ func TestEnvironment(t *testing.T) {
 		if want != "" {
 			lines = append(lines, "ACE_THREAD_ID="+want)
 		}
-		lines = append(lines, "ACE_TYPE=ace:text:1")
+		lines = append(lines, "ACE_TYPE=ace:text:1", "ACE_WRITTEN_AT=5")
 		if got := strings.TrimSpace(p.file("env")); got != strings.Join(lines, "\n") {
 			t.Errorf("thread %q: environment\n%s\nwant\n%s", thread, got, strings.Join(lines, "\n"))
 		}

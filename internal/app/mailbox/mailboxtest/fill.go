@@ -19,9 +19,10 @@ func Peer(n int) string { return "ace:sha256:" + strings.Repeat(fmt.Sprintf("%04
 
 // Text is a text message to store.
 type Text struct {
-	Peer, ThreadID, Text string
-	At                   int64
-	Outgoing             bool // stored as delivered
+	Peer, ThreadID, Text  string
+	At                    int64
+	WrittenAt, ValidUntil int64 // of a received message; 0 for none
+	Outgoing              bool  // stored as delivered
 }
 
 // Add stores t and returns its message ID.
@@ -31,6 +32,7 @@ func Add(tx *store.Tx, t Text) (string, error) {
 		return id, tx.AddMessage(store.Message{
 			MessageID: id, Peer: t.Peer, Type: profile.TextType, ThreadID: t.ThreadID,
 			Body: body.Canonical(), SentAt: t.At, ReceivedAt: t.At,
+			WrittenAt: t.WrittenAt, ValidUntil: t.ValidUntil,
 		})
 	}
 	content := packet.Content{
