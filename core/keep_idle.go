@@ -12,6 +12,10 @@ import (
 // idleInterval is how often an idle Keep checks whether upkeep is due.
 const idleInterval = upkeepMargin * time.Second
 
+// wakeDelay is how long after a change of the store Keep looks for failed messages that have
+// become due, perhaps through another process. The changes in that time share one check.
+const wakeDelay = time.Second
+
 // runUntilIdle does the work of Keep until ctx is done or there is nothing to do.
 func (k *maintenanceLoop) runUntilIdle(ctx context.Context) {
 	var workers sync.WaitGroup
@@ -22,6 +26,8 @@ func (k *maintenanceLoop) runUntilIdle(ctx context.Context) {
 	workers.Go(func() { k.e.TransferFiles(working) })
 	ticker := time.NewTicker(keepInterval)
 	defer ticker.Stop()
+
+	var wakeCheck <-chan time.Time
 	for changes, changed := k.o.Changes, false; ; {
 		select {
 		case <-ctx.Done():
@@ -32,6 +38,15 @@ func (k *maintenanceLoop) runUntilIdle(ctx context.Context) {
 			}
 			changed = true
 			k.e.WakeTransfers()
+			if wakeCheck == nil {
+				wakeCheck = time.After(wakeDelay)
+			}
+			continue
+		case <-wakeCheck:
+			wakeCheck = nil
+			if k.hasDueFailures(ctx) {
+				k.startDue(ctx)
+			}
 			continue
 		case <-ticker.C:
 		}
@@ -41,6 +56,15 @@ func (k *maintenanceLoop) runUntilIdle(ctx context.Context) {
 		changed = false
 		k.startDue(ctx)
 	}
+}
+
+// hasDueFailures reports whether a message whose last attempt failed is due.
+func (k *maintenanceLoop) hasDueFailures(ctx context.Context) (due bool) {
+	_ = k.e.store.View(ctx, func(tx *store.Tx) (err error) { // after an error, the next tick sends it
+		due, err = tx.EarlyRetries().AnyDue(k.e.config.Clock())
+		return err
+	})
+	return due
 }
 
 // isIdle reports whether the store has nothing to send.

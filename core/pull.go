@@ -113,6 +113,11 @@ func (e *Endpoint) pullInboxes(ctx context.Context, max int, observer inboxloop.
 	if err == nil {
 		_ = e.noteOnline(ctx)
 	}
+	if err == nil && report.Missed == nil {
+		for _, relay := range e.relays {
+			_ = e.node.WakeForRelay(ctx, relay, e.config.Clock())
+		}
+	}
 	if err == nil && report.Fetched > 0 {
 		e.findOtherInstallation(ctx)
 	}

@@ -167,7 +167,8 @@ func (e *Endpoint) refreshJobs(ctx context.Context, messages []sender.Job) []sen
 // RefreshPermits sends the permit refreshes that are due, which is one step of
 // [Endpoint.Upkeep]. Call it after publishing a new signing key: a contact cannot send
 // until it has a new permit (05#delivery-permits). It returns how many refreshes are
-// still due, also when ctx is done first. The next upkeep sends those.
+// still due, also when ctx is done first. The next upkeep sends those. Messages that have
+// waited for the new key become due.
 //
 // Codes: storage_failed, lock_busy.
 func (e *Endpoint) RefreshPermits(ctx context.Context) (left int, err error) {
@@ -175,6 +176,10 @@ func (e *Endpoint) RefreshPermits(ctx context.Context) (left int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	if err := e.node.WakeForOwnKey(context.WithoutCancel(ctx), now); err != nil {
+		return 0, err
+	}
+
 	due, err := e.node.RefreshesDue(context.WithoutCancel(ctx), now)
 	if err != nil {
 		return 0, err

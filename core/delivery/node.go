@@ -86,6 +86,7 @@ type Node struct {
 
 	rechecks     peers.LookupTimes // of withYoungPrekey
 	resendChecks peers.LookupTimes // of Resend
+	relayChecks  peers.LookupTimes // of wakeAfterRound, by relay
 
 	lastCache atomic.Pointer[txCache] // the last chunk's cache; nil while a chunk is using it
 
@@ -133,13 +134,14 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 	}
 
 	n.peers = peers.New(peers.Config{
-		Identity:    c.Identity,
-		Store:       c.Store,
-		Verify:      n.verify,
-		Router:      n.router,
-		OwnRelays:   slices.Concat([]string{c.Home}, c.MoreRelays),
-		Net:         c.Net,
-		OnNewPermit: n.wakeForPermit,
+		Identity:        c.Identity,
+		Store:           c.Store,
+		Verify:          n.verify,
+		Router:          n.router,
+		OwnRelays:       slices.Concat([]string{c.Home}, c.MoreRelays),
+		Net:             c.Net,
+		OnNewPermit:     n.wakeForPermit,
+		OnNewDescriptor: n.wakeForDescriptor,
 	})
 	n.files = &outgoingFiles{n: n, work: make(chan struct{}, 1)}
 	n.Follow(c.Policy, c.Accept)

@@ -444,5 +444,5 @@ func (r *round) record(tx *store.Tx, messages []store.Due) error {
 			result.Err = failure
 		}
 	}
-	return nil
+	return r.n.wakeAfterRound(tx, r.attempts)
 }

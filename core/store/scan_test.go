@@ -33,6 +33,7 @@ var bounded = map[string]string{
 	"file_usage":   "one row for each peer that has sent a file",
 
 	"absent_peer": "one row for each member who is away; PruneAbsentPeers",
+	"json_each":   "the failures of one attempt, one for each relay",
 	"undecrypted": "only messages that a peer could not decrypt",
 
 	"pairing":          "the owner makes each, and PrunePairings removes it",

@@ -84,8 +84,17 @@ func (s *Session) UpkeepAroundSend(ctx context.Context) (finish func()) {
 	finishUpkeep := s.upkeepBeforeSend(ctx)
 	return func() {
 		finishUpkeep()
+		s.SendWoken(ctx)
 		s.warnOfOtherInstallation(ctx)
 	}
+}
+
+// SendWoken spends a few seconds on the queued messages that this process has made due, for
+// example by fetching a peer's new descriptor.
+func (s *Session) SendWoken(ctx context.Context) {
+	ctx, cancel := ShareOf(ctx, BeforeSendTimeout)
+	defer cancel()
+	_ = s.Endpoint().FeatureHost().SendQueued(ctx) // the messages stay due
 }
 
 func (s *Session) upkeepBeforeSend(ctx context.Context) (finish func()) {
@@ -186,6 +195,7 @@ func (s *Session) RefreshPermits(ctx context.Context) (left int, err error) {
 		// The descriptor carries the permits that no packet can. Upkeep retries a failure.
 		_, _ = s.Endpoint().Publish(ctx, core.PublishOptions{Unasked: true})
 	}
+	s.SendWoken(ctx)
 	return left, err
 }
 

@@ -113,11 +113,12 @@ func (h *Host) Turn(ctx context.Context) (err error) {
 			err = errors.Join(err, f.Turn(ctx))
 		}
 	}
-	sendErr := h.sendQueued(ctx)
+	sendErr := h.SendQueued(ctx)
 	return cmp.Or(err, sendErr)
 }
 
-func (h *Host) sendQueued(ctx context.Context) error {
+// SendQueued sends the due messages to the peers of [Host.SendSoon], without running the hooks.
+func (h *Host) SendQueued(ctx context.Context) error {
 	h.mu.Lock()
 	peers := h.unsent
 	h.unsent = map[string]bool{}

@@ -32,9 +32,11 @@ type Config struct {
 	OwnRelays []string // the identity's relays, beginning with its home
 	Net       Net
 
-	// OnNewPermit is called when a permit arrives from a peer from which no valid one is held.
+	// OnNewPermit is called when a peer's permit arrives, unless it is already held and valid.
 	// It runs just before tx stores the permit. After an error, the permit is not stored.
 	OnNewPermit func(tx *store.Tx, permit NewPermit, now int64) error
+	// OnNewDescriptor is called after tx has replaced a peer's descriptor with a different one.
+	OnNewDescriptor func(tx *store.Tx, news NewDescriptor, now int64) error
 }
 
 // Net is the relay operation that a [Directory] needs.
@@ -43,21 +45,29 @@ type Net interface {
 	Lookup(ctx context.Context, relay, aceID string) (wire.Value, error)
 }
 
-// NewPermit describes a permit that makes a peer reachable.
+// NewPermit describes a permit that has arrived.
 type NewPermit struct {
-	Peer  string
-	First bool // no earlier permit from the peer is stored, not even an invalid one
+	Peer   string
+	First  bool // no earlier permit from the peer is stored, not even an invalid one
+	Renews bool // it replaces a permit that is still valid
+}
+
+// NewDescriptor describes a descriptor that has arrived.
+type NewDescriptor struct {
+	Peer  Peer // with the new descriptor and pin, but without its Contact
+	Moved bool // it lists other relays than the previous one
 }
 
 // Directory reads and updates the peers of one identity. It is safe for concurrent use.
 type Directory struct {
-	id          *kel.Identity
-	store       *store.Store
-	verify      descriptor.Options
-	router      *route.Router
-	ownRelays   []string
-	net         Net
-	onNewPermit func(*store.Tx, NewPermit, int64) error
+	id              *kel.Identity
+	store           *store.Store
+	verify          descriptor.Options
+	router          *route.Router
+	ownRelays       []string
+	net             Net
+	onNewPermit     func(*store.Tx, NewPermit, int64) error
+	onNewDescriptor func(*store.Tx, NewDescriptor, int64) error
 
 	unknown  LookupTimes // the lookups that found no descriptor
 	searched LookupTimes // see ClaimSearch
@@ -72,13 +82,14 @@ type Directory struct {
 // New returns a directory with empty caches.
 func New(c Config) *Directory {
 	return &Directory{
-		id:          c.Identity,
-		store:       c.Store,
-		verify:      c.Verify,
-		router:      c.Router,
-		ownRelays:   c.OwnRelays,
-		net:         c.Net,
-		onNewPermit: c.OnNewPermit,
-		checked:     admission.NewPermitCache(2 * CacheSize),
+		id:              c.Identity,
+		store:           c.Store,
+		verify:          c.Verify,
+		router:          c.Router,
+		ownRelays:       c.OwnRelays,
+		net:             c.Net,
+		onNewPermit:     c.OnNewPermit,
+		onNewDescriptor: c.OnNewDescriptor,
+		checked:         admission.NewPermitCache(2 * CacheSize),
 	}
 }

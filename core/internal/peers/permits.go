@@ -44,8 +44,9 @@ func (d *Directory) HoldPermit(tx *store.Tx, id string, pin *kel.State, permit *
 		return err
 	}
 
-	if valid == nil {
-		if err := d.onNewPermit(tx, NewPermit{Peer: id, First: stored == nil}, now); err != nil {
+	if valid == nil || !bytes.Equal(valid.Raw(), permit.Raw()) {
+		news := NewPermit{Peer: id, First: stored == nil, Renews: valid != nil}
+		if err := d.onNewPermit(tx, news, now); err != nil {
 			return err
 		}
 	}

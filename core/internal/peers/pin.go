@@ -1,8 +1,10 @@
 package peers
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core/audit"
 	"github.com/ace-toolkit/ace/core/descriptor"
@@ -87,7 +89,18 @@ func (d *Directory) Adopt(tx *store.Tx, id string, published wire.Value, now int
 	if err := tx.SetDescriptor(id, agent.Raw()); err != nil {
 		return adopted, err
 	}
-	return adopted, d.takeSealedPermit(tx, agent, state, now)
+	if err := d.takeSealedPermit(tx, agent, state, now); err != nil {
+		return adopted, err
+	}
+
+	if cached != nil && bytes.Equal(cached.Raw(), agent.Raw()) {
+		return adopted, nil
+	}
+	news := NewDescriptor{
+		Peer:  Peer{ID: id, Pin: state, Agent: agent},
+		Moved: cached != nil && !slices.Equal(cached.Relays, agent.Relays),
+	}
+	return adopted, d.onNewDescriptor(tx, news, now)
 }
 
 // storedAgent returns a peer's stored descriptor, or nil.
@@ -122,7 +135,7 @@ var pinEvents = map[kel.Outcome]audit.Event{
 }
 
 // noteAdopted logs how a PublishedAgent changed a peer's pin, and whether the change
-// voids the permit held from that peer.
+// voids the permit held from that peer. A change also allows another refresh of the pin.
 func (d *Directory) noteAdopted(tx *store.Tx, id string, before *kel.State, a Adopted, now int64) error {
 	event, changed := pinEvents[a.Outcome]
 	if !changed {
@@ -130,6 +143,14 @@ func (d *Directory) noteAdopted(tx *store.Tx, id string, before *kel.State, a Ad
 	}
 	if err := tx.AddAudit(store.Audit{At: now, Event: event, Peer: id, KELSeq: a.Pin.Seq()}); err != nil {
 		return err
+	}
+
+	// 06#receive-pipeline step 3 limits refreshes because anyone can forge a greater seq. Only the
+	// peer can advance its log, so a real change lifts the limit for the next one.
+	if before != nil {
+		if err := tx.SetPinRefreshed(id, 0); err != nil {
+			return err
+		}
 	}
 
 	held, err := d.HeldPermit(tx, Peer{ID: id, Pin: before}, now)

@@ -60,6 +60,7 @@ func runLookup(ctx context.Context, a *command.Invocation, typedPeers []string) 
 		if err != nil {
 			return err
 		}
+		defer s.SendWoken(ctx)
 		found, err := s.Endpoint().LookupEverywhere(ctx, id)
 		if err != nil {
 			return err
