@@ -27,15 +27,7 @@ func (s *Server) serveBatch(w http.ResponseWriter, r *request) error {
 	}
 	b := &sendBatch{s: s, r: r, results: make([]relayapi.BatchResult, len(entries)), refused: map[string]bool{}, accepted: map[string]bool{}}
 	b.left = make([]relaydb.Left, len(entries))
-	for i, entry := range entries {
-		send, err := relayapi.DecodeSend(entry)
-		if err != nil {
-			b.results[i] = b.refusal(err)
-			break // its recipient is unknown, so any later entry might overtake it
-		}
-		b.add(i, send)
-	}
-	b.commit()
+	s.inTraceOrder(func() { b.process(entries) })
 	if err := s.accept(w, relayapi.BatchResponse(b.results)); err != nil {
 		return err
 	}
@@ -62,6 +54,18 @@ type sendBatch struct {
 type batchEntry struct {
 	index int
 	send  relayapi.SendRequest
+}
+
+func (b *sendBatch) process(entries [][]byte) {
+	for i, entry := range entries {
+		send, err := relayapi.DecodeSend(entry)
+		if err != nil {
+			b.results[i] = b.refusal(err)
+			break // its recipient is unknown, so any later entry might overtake it
+		}
+		b.add(i, send)
+	}
+	b.commit()
 }
 
 func (b *sendBatch) add(index int, send relayapi.SendRequest) {
@@ -122,6 +126,7 @@ func (b *sendBatch) alone(e batchEntry) {
 }
 
 func (b *sendBatch) record(e batchEntry, err error) {
+	err = b.s.traceSend(b.r, e.send, err)
 	if to := e.send.Packet.To; err == nil {
 		b.results[e.index] = relayapi.BatchResult{Status: http.StatusOK, Room: b.s.roomLeft(b.left[e.index])}
 		b.accepted[to] = true
@@ -133,6 +138,7 @@ func (b *sendBatch) record(e batchEntry, err error) {
 // refusal counts a refused entry like a refused send, and returns its result.
 func (b *sendBatch) refusal(err error) relayapi.BatchResult {
 	result := b.s.refusal(b.r.Context(), err)
+	b.s.traceRefusal(b.r.Request, result.Code, err)
 	b.s.metrics.refused(result.Code)
 	b.s.metrics.sendRefused(result.Code)
 	return result

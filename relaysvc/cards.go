@@ -28,7 +28,7 @@ func (s *Server) servePublishCard(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if err := s.storeCard(r.Context(), bundle, network, r.now); err != nil {
-		return err
+		return withCaller(err, bundle.ACEID)
 	}
 	return s.accept(w, relayapi.OK())
 }
@@ -56,6 +56,10 @@ func (s *Server) storeCard(ctx context.Context, bundle *descriptor.CardBundle, n
 
 // claim reports whether storing the bundle binds its handle.
 func (s *Server) claim(bundle *descriptor.CardBundle, b relaydb.Bindings, now int64) (bool, error) {
+	if s.config.NoNetworkLimits {
+		b.Claims = 0
+	}
+
 	outcome, err := relayapi.Claim{
 		Relay:    s.audience,
 		Home:     bundle.Home,
@@ -67,6 +71,7 @@ func (s *Server) claim(bundle *descriptor.CardBundle, b relaydb.Bindings, now in
 	var e *fault.Error
 	if errors.As(err, &e) && e.Code == relayapi.RateLimited {
 		e.RetryAfter = b.Oldest + claimWindow - now
+		return false, limitError{err, "HANDLE_CLAIMS_PER_NETWORK_PER_DAY"}
 	}
 	return outcome == relayapi.Bound, err
 }

@@ -92,8 +92,10 @@ func (f *faults) send(w http.ResponseWriter, r *http.Request) {
 		f.refuse(w, r, d)
 	case dropped && late:
 		f.server.serve(&discardWriter{w}, r)
+		f.trace(r, "dropped the answer")
 		panic(http.ErrAbortHandler)
 	case dropped:
+		f.trace(r, "dropped the request")
 		panic(http.ErrAbortHandler)
 	default:
 		f.server.serve(w, r)
@@ -109,13 +111,19 @@ func (f *faults) listen(w http.ResponseWriter, r *http.Request) {
 		f.refuse(w, r, d)
 		return
 	case dropped:
+		f.trace(r, "dropped the request")
 		panic(http.ErrAbortHandler)
 	}
 	s := &faultyStream{ResponseWriter: w, faults: f, dice: d, ctx: r.Context()}
 	f.server.serve(s, r)
 	if s.cut {
+		f.trace(r, "cut the stream")
 		panic(http.ErrAbortHandler) // returning would end the stream cleanly
 	}
+}
+
+func (f *faults) trace(r *http.Request, what string) {
+	f.server.trace(r.Context(), Event{Kind: EventChaos, Detail: requestLine(r) + ": " + what})
 }
 
 // refuse writes a random error response.
@@ -132,8 +140,10 @@ func (f *faults) refuse(w http.ResponseWriter, r *http.Request, d dice) {
 		e.RetryAfter = delay
 		f.server.refuse(w, r, e)
 	case 1:
+		f.trace(r, "answered 500")
 		f.server.write(w, http.StatusInternalServerError, relayapi.ErrorBody(relayapi.InternalError, ""))
 	default:
+		f.trace(r, "answered 503")
 		w.Header().Set("Retry-After", strconv.FormatInt(delay, 10))
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}

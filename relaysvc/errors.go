@@ -46,6 +46,7 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	if result.RetryAfter > 0 {
 		w.Header().Set("Retry-After", strconv.FormatInt(result.RetryAfter, 10))
 	}
+	s.traceRefusal(r, result.Code, err)
 	refusedWith(w, result.Code)
 	s.write(w, result.Status, relayapi.ErrorBody(result.Code, result.Message))
 }

@@ -116,12 +116,15 @@ func (s *Server) serveAck(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	var acknowledged []Event
 	err = s.authenticated(r, h, kel.ActionInboxAck, relayapi.AckPayload(through), func(c caller) error {
+		acknowledged = s.acknowledgedPackets(r, c, through)
 		return s.db.Ack(r.Context(), c.Caller, through)
 	})
 	if err != nil {
 		return err
 	}
 	s.metrics.acks.Inc()
+	s.inTraceOrder(func() { s.trace(r.Context(), acknowledged...) })
 	return s.accept(w, relayapi.OK())
 }

@@ -24,12 +24,13 @@ func (s *Server) serveRegister(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	if err := s.admit(r.Context(), registration.ACEID, r.Header.Get(relayapi.HeaderRegistrationCode), r.now); err != nil {
-		return err
+		return withCaller(err, registration.ACEID)
 	}
 	status, err := s.register(r.Context(), registration, network)
 	if err != nil {
-		return err
+		return withCaller(err, registration.ACEID)
 	}
+	s.trace(r.Context(), Event{Kind: EventRegistered, From: registration.ACEID, Detail: string(status)})
 	return s.accept(w, relayapi.OKStatus(status))
 }
 
@@ -37,7 +38,7 @@ func (s *Server) serveRegister(w http.ResponseWriter, r *request) error {
 // The three share one rate limit per client network.
 func (s *Server) readPublication(w http.ResponseWriter, r *request, network string) ([]byte, error) {
 	if err := s.limiter.allow("publish "+network, s.limits().Publications, r.now); err != nil {
-		return nil, err
+		return nil, limitError{err, "limits.publications"}
 	}
 	return s.readBody(w, r, wire.MaxPublishedAgentBytes)
 }
@@ -113,7 +114,7 @@ func stored(err error) error {
 	}
 	e := fault.New(relayapi.RateLimited, "%s", relaydb.OverBudget)
 	e.RetryAfter = budgetRetry
-	return e
+	return limitError{e, "limits.network_stored"}
 }
 
 // serveUnregister is POST /v1/unregister (07#registration). The authentication
@@ -137,6 +138,7 @@ func (s *Server) serveUnregister(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
+	s.trace(r.Context(), Event{Kind: EventUnregistered, From: h.ID})
 	s.dropUploads(r.Context(), h.ID)
 	return s.accept(w, relayapi.OK())
 }

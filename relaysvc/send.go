@@ -27,7 +27,11 @@ func (s *Server) serveSend(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	var left relaydb.Left
-	if err := s.processSend(r, send, &left); err != nil {
+	s.inTraceOrder(func() {
+		err = s.processSend(r, send, &left)
+		err = s.traceSend(r, send, err)
+	})
+	if err != nil {
 		return err
 	}
 	if err := s.accept(w, relayapi.WithRoom(sendAccepted, s.roomLeft(left))); err != nil {
@@ -114,14 +118,14 @@ func (s *Server) sendAsStranger(ctx context.Context, q relaydb.Packet, recipient
 	switch {
 	case !recipient.Open:
 		return relaydb.Unreachable
-	case recipient.Strangers >= wire.StrangerAllowance || recipient.OfNetwork >= wire.StrangerNetworkAllowance:
+	case recipient.Strangers >= wire.StrangerAllowance || recipient.OfNetwork >= s.perNetwork(wire.StrangerNetworkAllowance):
 		return relaydb.Full
 	}
 	if err := s.limiter.allow("strangers from "+q.Network, s.limits().StrangersFrom, q.Now); err != nil {
-		return err
+		return limitError{err, "limits.strangers_from"}
 	}
 	if err := s.limiter.allow("strangers to "+q.To, s.limits().StrangersTo, q.Now); err != nil {
-		return err
+		return limitError{err, "limits.strangers_to"}
 	}
 	q.Expires = q.Now + wire.ContactRequestTTLSeconds
 	return s.enqueue(ctx, q)
@@ -143,7 +147,7 @@ func (s *Server) room() relaydb.Room {
 		SenderEntries: limits.SenderEntries,
 		SenderBytes:   limits.SenderBytes,
 		Strangers:     wire.StrangerAllowance,
-		PerNetwork:    wire.StrangerNetworkAllowance,
+		PerNetwork:    s.perNetwork(wire.StrangerNetworkAllowance),
 		NetworkQueued: limits.NetworkQueued,
 	}
 }

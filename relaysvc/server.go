@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -80,6 +81,12 @@ type Config struct {
 	Timeouts Timeouts
 	// Chaos injects faults into a development relay. Default: nil, no faults.
 	Chaos *Chaos
+	// NoNetworkLimits lifts every limit of a development relay that counts per client
+	// network, including those that ACE requires. Default: off.
+	NoNetworkLimits bool
+	// Trace is called for each registration, packet, acknowledgement and refusal of a
+	// development relay. Requests call it concurrently, and wait for it. Default: nil.
+	Trace func(Event)
 	// Log receives the relay's failures and, at level info, one line per refused
 	// request. It never receives packets, identities or addresses. Default: nothing
 	// is logged.
@@ -161,6 +168,9 @@ func (c *Config) Check() error {
 		if !wire.IsHandle(handle) {
 			return fault.New(fault.InvalidArgument, "reserved handle %.80q: not a handle", handle)
 		}
+	}
+	if !c.Development && (c.Trace != nil || c.NoNetworkLimits) {
+		return fault.New(fault.InvalidArgument, "only a development relay can be traced or run without network limits")
 	}
 	if c.Chaos != nil {
 		if !c.Development {
@@ -261,6 +271,8 @@ type Server struct {
 	permits     *admission.PermitCache
 	workers     *workerPool
 	salt        []byte // of pseudonyms in the log
+
+	traceOrder sync.Mutex // see inTraceOrder
 }
 
 // New opens the store of a relay. Codes: invalid_argument (the configuration),
@@ -289,7 +301,7 @@ func New(c Config) (*Server, error) {
 		metrics:     newMetrics(c.Clock()),
 		salt:        suite.RandomBytes(16),
 	}
-	s.bounds.Store(&c.Limits)
+	s.setLimits(c.Limits)
 	if err := s.openTLS(); err != nil {
 		return nil, err
 	}

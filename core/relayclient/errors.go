@@ -33,6 +33,9 @@ func ResponseError(status int, body []byte, retryAfter string) *fault.Error {
 	if public := publicURL(body); public != "" {
 		err.Msg += fmt.Sprintf("; it says that its public URL is %.200q", public)
 	}
+	if remote == string(relayapi.RateLimited) {
+		err.Err = reachedLimit(errorMessage(body))
+	}
 	err.Status, err.Remote = status, remote
 	if code.Category() == fault.Transient {
 		err.RetryAfter = delaySeconds(retryAfter)

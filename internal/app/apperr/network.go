@@ -26,6 +26,8 @@ func NetworkHint(err error) string {
 		return "ask the relay's operator for a new code (ace relay invite) and pass it with --registration-code-file"
 	case errors.Is(err, relayclient.ErrRelayFull):
 		return "ask the relay's operator to free some space (ace relay status); queued messages are retried"
+	case errors.Is(err, relayclient.ErrHandleLimit):
+		return "wait up to 24 hours, or if this is a development relay, restart it with --no-limits"
 	case errors.Is(err, relayclient.ErrBanned):
 		return "ask the relay's operator to lift the ban (ace relay unban)"
 	case errors.As(err, new(x509.HostnameError)):
