@@ -133,6 +133,11 @@ func runInit(ctx context.Context, a *command.Invocation, o initOptions) error {
 		return err
 	}
 	id, pass, nextRoot, err := create(ctx, a, o, s)
+	if errors.Is(err, fault.InvalidArgument) { // another process may have taken the name
+		if done, err := initExists(a, o); done || err != nil {
+			return err
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -281,6 +286,7 @@ func create(ctx context.Context, a *command.Invocation, o initOptions, s config.
 	if err != nil {
 		return nil, nil, "", err
 	}
+	nextRoot = cmp.Or(id.Settings.NextRoot, nextRoot)
 	if s.NextRoot != "" && !s.Dev {
 		a.Warn("the recovery key is still on this machine: move %s to a safe place", nextRoot)
 	}
