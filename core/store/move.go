@@ -15,12 +15,22 @@ type Move struct {
 	Also []string `json:"also,omitempty"`
 	// Disclosed is a temporary relay that some peers may have learned since then.
 	Disclosed string `json:"disclosed,omitempty"`
+	// Kept describes the descriptor that the identity's own relays still serve, while the
+	// stored one is for a temporary relay.
+	Kept *KeptDescriptor `json:"kept,omitempty"`
 	// At is when the relays last changed.
 	At int64 `json:"at,omitempty"`
 	// Overlap means that the change kept a relay that peers knew.
 	Overlap bool `json:"overlap,omitempty"`
 	// Former lists the relays at which packets may still wait, oldest first.
 	Former []FormerRelay `json:"former,omitempty"`
+}
+
+// KeptDescriptor describes a descriptor that relays serve and the store has replaced.
+type KeptDescriptor struct {
+	Relays    []string `json:"relays"` // that have confirmed it
+	KELEnd    string   `json:"kel_end"`
+	ExpiresAt int64    `json:"expires_at"`
 }
 
 // FormerRelay is a relay that the identity has left.

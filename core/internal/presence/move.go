@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -122,10 +123,59 @@ func (p *Publication) beginMove(tx *store.Tx, old *descriptor.PublishedAgent) er
 	if err != nil {
 		return err
 	}
+
+	switch {
+	case !p.config.TemporaryRelay:
+		m.Kept = nil
+	case m.Leaving == "":
+		if m.Kept, err = describeKept(tx, old); err != nil {
+			return err
+		}
+	}
+
 	if m.Leaving == "" {
 		m.Leaving, m.Also = old.Relays[0], old.Relays[1:]
 	}
 	return tx.SetMove(m)
+}
+
+// describeKept describes the stored descriptor, which is old. It returns nil if no relay has it.
+func describeKept(tx *store.Tx, old *descriptor.PublishedAgent) (*store.KeptDescriptor, error) {
+	own, _, err := tx.Own(store.OwnDescriptor)
+	if err != nil {
+		return nil, err
+	}
+
+	var relays []string
+	for _, relay := range old.Relays {
+		has, err := hasDescriptor(tx, own, relay)
+		if err != nil {
+			return nil, err
+		}
+		if has {
+			relays = append(relays, relay)
+		}
+	}
+	if len(relays) == 0 {
+		return nil, nil
+	}
+	return &store.KeptDescriptor{Relays: relays, KELEnd: old.KELEnd(), ExpiresAt: old.ExpiresAt}, nil
+}
+
+// KeptDescriptor returns what the home relay still serves after a publication at a temporary
+// relay. It returns nil if there was none, or if that descriptor is no longer usable.
+func (s *Service) KeptDescriptor(tx *store.Tx, now int64) (*store.KeptDescriptor, error) {
+	m, err := tx.Move()
+	if err != nil || m.Kept == nil {
+		return nil, err
+	}
+
+	log := s.config.Identity.State()
+	usable := now < m.Kept.ExpiresAt && m.Kept.KELEnd == log.LastHash() && log.Usable(now)
+	if !usable || !slices.Contains(m.Kept.Relays, s.config.Relay) {
+		return nil, nil
+	}
+	return m.Kept, nil
 }
 
 // finishMove is called when a relay has accepted a descriptor. Contacts are told of a new
@@ -138,6 +188,7 @@ func (p *Publication) finishMove(tx *store.Tx, accepted string) error {
 	}
 	known, disclosed := slices.Concat([]string{m.Leaving}, m.Also), m.Disclosed
 	m.Leaving, m.Also, m.Disclosed = "", nil, ""
+	m.Kept = nil
 	if disclosed != "" && !p.IsCurrent(disclosed) {
 		known = slices.Insert(known, 0, disclosed)
 	}
@@ -174,6 +225,13 @@ func (s *Service) NoteDisclosure(ctx context.Context) error {
 		if err != nil || m.Leaving == "" || m.Disclosed == s.config.Relay {
 			return err
 		}
+
+		// Only peers in development accept an http relay (02#relay-urls), so the contacts of a
+		// real identity have nothing to correct.
+		if strings.HasPrefix(s.config.Relay, "http://") && strings.HasPrefix(m.Leaving, "https://") {
+			return nil
+		}
+
 		m.Disclosed = s.config.Relay
 		return tx.SetMove(m)
 	})

@@ -3,6 +3,7 @@ package presence
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
@@ -60,6 +61,11 @@ func (s *Service) StoredRelayStates(tx *store.Tx, now int64) (states []RelayStat
 		}
 		usable = agent.Usable(now, s.config.Identity.State())
 	}
+	kept, err := s.KeptDescriptor(tx, now)
+	if err != nil {
+		return nil, err
+	}
+
 	for _, relay := range s.relays {
 		has, err := hasDescriptor(tx, own, relay)
 		if err != nil {
@@ -69,7 +75,9 @@ func (s *Service) StoredRelayStates(tx *store.Tx, now int64) (states []RelayStat
 		if err != nil {
 			return nil, err
 		}
-		states = append(states, RelayStatus{URL: relay, Home: relay == s.config.Relay, Published: has && usable, UnconfirmedBlocks: len(blocks)})
+		hasKept := kept != nil && slices.Contains(kept.Relays, relay)
+		published := (has && usable) || hasKept
+		states = append(states, RelayStatus{URL: relay, Home: relay == s.config.Relay, Published: published, UnconfirmedBlocks: len(blocks)})
 	}
 	return states, nil
 }
