@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"path/filepath"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/config"
@@ -12,8 +13,48 @@ import (
 // RelayDev is the value of --relay that stands for the development relay.
 const RelayDev = "dev"
 
-// DevRelays returns the folder in which this user's development relays are announced.
-func (a *App) DevRelays() devrelay.Dir { return devrelay.DirOf(a.Options.Process.Env) }
+// DevRelays returns this user's development relays, as this command sees them.
+func (a *App) DevRelays() devrelay.Scope {
+	home, _ := filepath.Abs(a.DataDir()) // it only orders the relays
+	return devrelay.Scope{
+		Dir:   devrelay.DirOf(a.Options.Process.Env),
+		Home:  home,
+		Suite: a.Options.Process.Env(devrelay.SuiteVariable),
+	}
+}
+
+// followedRelay returns the relay of an identity that follows the development relay. It is
+// the stored one for as long as that runs.
+func (a *App) followedRelay(stored string) string {
+	relays := a.DevRelays()
+	if _, runs := relays.Running(stored); runs {
+		return stored
+	}
+
+	next, err := relays.Nearest()
+	if err != nil {
+		return stored // a request there reports that it has stopped
+	}
+	return next.URL
+}
+
+// saveFollowedRelay records that an identity has followed to another development relay, so
+// that it stays there when a third one starts.
+func (a *App) saveFollowedRelay(id *Identity, relay string) error {
+	stored := id.Settings.Relay
+	if !id.Settings.FollowDev || relay == stored || relay != a.followedRelay(stored) {
+		return nil
+	}
+
+	saved := *id // see nameEcho
+	id.Settings.Relay = relay
+	return a.ChangeSettings(&saved, func(s *config.Settings) error {
+		if s.FollowDev && s.Relay == stored {
+			s.Relay = relay
+		}
+		return nil
+	})
+}
 
 // echoName is the petname of the echo agent of a development relay.
 const echoName = "echo"

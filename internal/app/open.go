@@ -210,6 +210,9 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 		}
 		return err
 	}
+	if err := a.saveFollowedRelay(id, c.Relay); err != nil {
+		a.Warn("cannot save %s as the relay of %s: %v", c.Relay, id.Name, err)
+	}
 	endpoint.AlsoWithhold(a.savedPolicy(id))
 	s.Policy.Store(&sessionPolicy{c.Policy, origin})
 	s.replace(opened{endpoint, id, keys, c.Relay})

@@ -35,9 +35,13 @@ func (a *App) homeRelay(id *Identity, given string) (string, error) {
 	if given == "" {
 		given = a.Config().Identities[id.Name].Relay
 	}
-	if given == "" && s.FollowDev && !a.DevRelays().IsOnly(s.Relay) {
-		if url, err := a.DevRelays().Find(); err == nil {
-			return url, nil
+	if given == "" && s.FollowDev {
+		given = a.followedRelay(s.Relay)
+	}
+	if given == RelayDev {
+		relays := a.DevRelays()
+		if own, runs := relays.Running(s.Relay); runs && own.Suite == relays.Suite {
+			given = own.URL
 		}
 	}
 	if given == "" {

@@ -32,7 +32,7 @@ type Settings struct {
 	// Dev marks an identity made for development: it may use relays on
 	// loopback and no others.
 	Dev bool `toml:"dev,omitempty"`
-	// FollowDev selects whichever development relay is running.
+	// FollowDev selects another development relay once Relay has stopped.
 	FollowDev bool `toml:"follow_dev,omitempty"`
 	// Contact is open or closed: whether strangers may ask for contact.
 	Contact string `toml:"contact"`

@@ -17,17 +17,19 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/receiver"
 )
 
 // Relay describes a running development relay of this user. Each relay writes its
 // own file, and dev-relay.json links to the newest one.
 type Relay struct {
-	URL  string `json:"url"`
-	PID  int    `json:"pid"`
-	Echo string `json:"echo,omitempty"` // ACE ID of its echo agent
-	Data string `json:"data,omitempty"` // folder of its store
+	URL   string `json:"url"`
+	PID   int    `json:"pid"`
+	Echo  string `json:"echo,omitempty"`  // ACE ID of its echo agent
+	Data  string `json:"data,omitempty"`  // folder of its store
+	Admin string `json:"admin,omitempty"` // path of its admin socket
+	Home  string `json:"home,omitempty"`  // see [Scope]
+	Suite string `json:"suite,omitempty"` // see [Scope]
 
 	Path string `json:"-"` // of its file
 }
@@ -52,29 +54,6 @@ func DirOf(getenv func(string) string) Dir {
 
 // LinkPath returns the path of the link to the newest development relay.
 func (dir Dir) LinkPath() string { return filepath.Join(string(dir), linkName) }
-
-// Find returns the URL of the newest development relay that responds. It
-// ignores files left by killed relays.
-func (dir Dir) Find() (string, error) {
-	relays, err := dir.List()
-	if err != nil {
-		return "", err
-	}
-	for _, d := range relays {
-		if d.responds() {
-			return d.URL, nil
-		}
-	}
-	return "", apperr.SetHint(fault.New(fault.RelayUnavailable, "no development relay is running (checked %s)", dir),
-		"start one with ace relay serve --dev")
-}
-
-// IsOnly reports whether url is the one announced relay. An identity at that
-// relay has no other to follow, so it needs no health check.
-func (dir Dir) IsOnly(url string) bool {
-	relays, _ := dir.List() // nil after a failure
-	return len(relays) == 1 && relays[0].URL == url
-}
 
 // List returns the announced relays, newest first. It checks the folder's owner
 // first, because any user can create folders in the temporary folder.

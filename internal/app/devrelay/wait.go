@@ -23,21 +23,24 @@ const (
 	startMarkerPrefix = "starting-"
 )
 
-// Await is [Dir.Find] for a relay that a script may just have
-// launched. It fails after wait, unless a relay is still starting.
-func (dir Dir) Await(wait time.Duration) (string, error) {
+// Await is [Scope.Find] for a relay that a script may just have launched. It stops waiting
+// for that relay after wait, unless one is still starting.
+func (s Scope) Await(wait time.Duration) (string, error) {
 	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		// The marker is read first: a relay removes it only after announcing itself.
 		waited := time.Since(start)
-		last := waited > wait && (waited > startTimeout || !dir.starting())
-		found, err := dir.Find()
-		if last || !errors.Is(err, fault.RelayUnavailable) {
-			return found, err
+		if waited > wait && (waited > startTimeout || !s.starting()) {
+			return s.Find()
+		}
+
+		found, err := s.Nearest()
+		if !errors.Is(err, fault.RelayUnavailable) {
+			return found.URL, err
 		}
 	}
 }
 
-// MarkStarting makes [Dir.Await] in other processes wait until this
+// MarkStarting makes [Scope.Await] in other processes wait until this
 // one calls [Dir.Announce] or unmark. It does nothing for a public URL that
 // is not on loopback, because such a relay is never announced.
 func (dir Dir) MarkStarting(publicURL string) (unmark func()) {

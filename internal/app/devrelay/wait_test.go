@@ -30,7 +30,7 @@ func TestAwaitWaitsLongOnlyForAStartingRelay(t *testing.T) {
 			dir := Dir(filepath.Join(t.TempDir(), "ace"))
 			c.prepare(dir)
 			start := time.Now()
-			_, err := dir.Await(LaunchWait)
+			_, err := Scope{Dir: dir}.Await(LaunchWait)
 			if waited := time.Since(start).Round(time.Second); waited != c.want || !errors.Is(err, fault.RelayUnavailable) {
 				t.Errorf("%s: waited %s, want %s: %v", name, waited, c.want, err)
 			}

@@ -87,6 +87,17 @@ func (a *Invocation) openTrace() error {
 	return nil
 }
 
+// TracesToError reports whether --trace was given without a file.
+func (a *Invocation) TracesToError() bool { return a.Flags.trace == traceToError }
+
+// TraceWriter returns a function that adds a JSON line to the trace, or nil without --trace.
+func (a *Invocation) TraceWriter() func(line any) {
+	if a.tracer == nil {
+		return nil
+	}
+	return a.tracer.write
+}
+
 // traceOpened notes that an identity was opened.
 func (a *Invocation) traceOpened(id *app.Identity, relay string) {
 	if a.tracer != nil {

@@ -49,7 +49,8 @@ func suggestRecovery(ctx context.Context, a *command.Invocation, o initOptions, 
 		}
 	}
 	i := slices.IndexFunc(orphans, func(key orphan) bool { return isRecoveryFileOf(o.name, filepath.Base(key.path)) })
-	if i < 0 {
+	inSuite := s.Dev && a.DevRelays().Suite != "" // other suites have left their keys there
+	if i < 0 || inSuite {
 		return nil
 	}
 	a.Warn("%s is the recovery key of an identity that is not in this data folder. If you have reinstalled, get it back instead: %s", orphans[i].path, recoverWith(orphans[i]))

@@ -90,6 +90,9 @@ func (t *adminTarget) needStore() error {
 
 // admin calls do with a client of the relay's admin socket.
 func (t *adminTarget) admin(a *command.Invocation, do func(*relayadmin.Client) error) error {
+	if err := t.selectDevRelay(a); err != nil {
+		return err
+	}
 	if err := t.complete(a); err != nil {
 		return err
 	}

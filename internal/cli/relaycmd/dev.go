@@ -21,7 +21,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/devrelay"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
-	"github.com/ace-toolkit/ace/internal/feature/echo"
 	"github.com/ace-toolkit/ace/relaysvc"
 	"github.com/ace-toolkit/ace/relaysvc/relayconf"
 )
@@ -36,6 +35,7 @@ type devOptions struct {
 	seed           string // a file, - for standard input
 	chaos          string
 	open           bool
+	noLimits       bool
 }
 
 func addDevFlags(f *pflag.FlagSet, o *devOptions) {
@@ -45,18 +45,25 @@ func addDevFlags(f *pflag.FlagSet, o *devOptions) {
 	f.BoolVar(&o.echo, "echo", false, "with --dev: run an agent that echoes text messages")
 	f.StringVar(&o.seed, "seed", "", "with --dev: preload agents and cards from `FILE` (- for standard input)")
 	f.StringVar(&o.chaos, "chaos", "", "with --dev: inject network `FAULTS`, such as drop=0.1,delay=2s,seed=42")
+	f.BoolVar(&o.noLimits, "no-limits", false, "with --dev: lift the limits that count per network, such as 8 new handles a day")
 	f.BoolVar(&o.open, "open", false, "with --dev: allow listening on a non-loopback address")
 }
 
 // devHelp is the part of the help text about development relays.
 const devHelp = `With --dev, the relay listens on a free loopback port and uses a temporary
-store, unless you pass --listen or --data. Other commands find it with
---relay dev. These flags need --dev:
+store. With --data, a restart keeps the store, and if the port is still free,
+also the port and the echo agent. Other commands find the relay with
+--relay dev. At a terminal, or with --trace, it prints a line on standard error
+for each registration, packet, acknowledgement and refusal. These flags need
+--dev:
 
---exec -- COMMAND runs COMMAND once the relay is ready, with ACE_RELAY and
-ACE_ALLOW_LOOPBACK set. The relay forwards signals to it and exits with its
-status. The ready line is not printed; use --ready-file. To use shell syntax,
-write --exec -- sh -c 'a && b'.
+--exec -- COMMAND runs COMMAND with a relay of its own. It sets ACE_RELAY,
+ACE_DEV_RELAY and ACE_ALLOW_LOOPBACK. The relay forwards signals to the command
+and exits with its status. The ready line is not printed; use --ready-file. To
+use shell syntax, write --exec -- sh -c 'a && b'.
+
+--no-limits lifts the limits that count per network, because all local clients
+share one. That departs from ACE. The limits per recipient remain.
 
 --exit-with-parent stops the relay when its parent process exits or closes the
 pipe on the relay's standard input.
@@ -94,7 +101,7 @@ func (o *devOptions) given() string {
 		is   bool
 	}{
 		{"exec", o.exec}, {"exit-with-parent", o.exitWithParent}, {"ready-file", o.readyFile != ""}, {"echo", o.echo},
-		{"seed", o.seed != ""}, {"chaos", o.chaos != ""}, {"open", o.open},
+		{"seed", o.seed != ""}, {"chaos", o.chaos != ""}, {"open", o.open}, {"no-limits", o.noLimits},
 	} {
 		if option.is {
 			return option.name
@@ -123,6 +130,13 @@ func runDevRelay(ctx context.Context, a *command.Invocation, o devOptions, c rel
 	if err := d.prepare(); err != nil {
 		return err
 	}
+	d.config.NoNetworkLimits = o.noLimits
+	d.config.Trace = d.eventWriter()
+	if !o.exec {
+		unmark := d.DevRelays().MarkStarting(c.PublicURL)
+		defer unmark()
+	}
+
 	ctx, stop := d.until(ctx)
 	defer stop()
 	if err := d.listen(); err != nil {
@@ -208,7 +222,7 @@ func (d *devRun) untilHangup(ctx context.Context) (context.Context, context.Canc
 
 // listen opens the socket and determines the public URL.
 func (d *devRun) listen() (err error) {
-	if d.ln, err = net.Listen("tcp", d.loaded.Listen); err != nil {
+	if d.ln, err = d.openSocket(); err != nil {
 		// If another relay has the store open, that is the more useful error.
 		held := storeHeld(d.ready.Data, d.Now())
 		return cmp.Or(held, listenError("--listen", d.loaded.Listen, err))
@@ -283,6 +297,7 @@ func (d *devRun) withServer(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, closeRelay()) }()
+	d.savePort()
 	if err := d.moveOperations(server); err != nil {
 		return err
 	}
@@ -333,10 +348,7 @@ func (d *devRun) moveOperations(server *relaysvc.Server) error {
 // exits.
 func (d *devRun) use(ctx context.Context, server *relaysvc.Server) error {
 	if d.o.echo {
-		dir := filepath.Join(d.ready.Data, "echo")
-		os.RemoveAll(dir) // left by a relay that was killed
-		defer os.RemoveAll(dir)
-		agent, err := echo.Start(ctx, echo.Config{Relay: d.ready.URL, Dir: dir, Clock: d.Now})
+		agent, err := d.startEcho(ctx)
 		if err != nil {
 			return err
 		}
@@ -378,7 +390,7 @@ func (d *devRun) announce() (withdraw func(), err error) {
 		}
 	}
 	if app.OnLoopback(d.ready.URL) {
-		forget, err := d.DevRelays().Announce(devrelay.Relay{URL: d.ready.URL, PID: d.ready.PID, Echo: d.ready.Echo, Data: d.ready.Data})
+		forget, err := d.DevRelays().Announce(d.announcement())
 		if err != nil {
 			return nil, err
 		}
@@ -393,6 +405,22 @@ func (d *devRun) announce() (withdraw func(), err error) {
 		undo = append(undo, remove)
 	}
 	return withdraw, nil
+}
+
+func (d *devRun) announcement() devrelay.Relay {
+	scope := d.DevRelays()
+	if d.o.exec {
+		scope.Suite = d.ready.URL
+	}
+	return devrelay.Relay{
+		URL:   d.ready.URL,
+		PID:   d.ready.PID,
+		Echo:  d.ready.Echo,
+		Data:  d.ready.Data,
+		Admin: d.ready.Admin,
+		Home:  scope.Home,
+		Suite: scope.Suite,
+	}
 }
 
 // banner warns about --open, even with --quiet.

@@ -11,14 +11,13 @@ import (
 
 const (
 	activityInterval = time.Second      // between polls
-	activityLines    = 10 * time.Second // between lines if standard error is not a terminal
+	activityLines    = 10 * time.Second // between lines
 )
 
 // showActivity prints the relay's counters to standard error when they change,
-// until ctx is cancelled. On a terminal it redraws one line. It prints nothing
-// with --exec or in a background job.
+// until ctx is cancelled. It prints nothing with --exec, or if each event has a line.
 func (d *devRun) showActivity(ctx context.Context, server *relaysvc.Server) {
-	if d.Flags.Quiet || d.Flags.JSON || d.o.exec {
+	if d.Flags.Quiet || d.Flags.JSON || d.o.exec || d.showsEvents() {
 		return
 	}
 	ticker := time.NewTicker(activityInterval)
@@ -32,7 +31,7 @@ func (d *devRun) showActivity(ctx context.Context, server *relaysvc.Server) {
 		case <-ticker.C:
 		}
 		now, err := server.Activity(ctx)
-		if err != nil || now == shown || !d.IO.ErrTTY && time.Since(at) < activityLines || d.IO.ErrTTY && !inForeground() {
+		if err != nil || now == shown || time.Since(at) < activityLines {
 			continue
 		}
 		shown, at = now, time.Now()
@@ -42,10 +41,5 @@ func (d *devRun) showActivity(ctx context.Context, server *relaysvc.Server) {
 
 func (d *devRun) drawActivity(now relaysvc.Activity) {
 	text := fmt.Sprintf("%s, %s, %s, %d queued", view.Count(now.Sends, "send"), view.Count(now.Streams, "stream"), view.Count(now.Agents, "agent"), now.Queued)
-	if d.IO.ErrTTY {
-		// Return the cursor, so that the next output replaces the line.
-		fmt.Fprintf(d.IO.Err, "\r%s\x1b[K\r", text)
-		return
-	}
 	fmt.Fprintln(d.IO.Err, text)
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/devrelay"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
@@ -50,7 +51,7 @@ func (d *devRun) runCommand(ctx context.Context) error {
 	words := d.o.command
 	c := exec.CommandContext(ctx, words[0], words[1:]...)
 	c.Stdin, c.Stdout, c.Stderr = d.IO.In, unwatched(d.IO.Out), d.IO.Err
-	c.Env = append(os.Environ(), "ACE_RELAY="+d.ready.URL, command.EnvName("allow-loopback")+"=1")
+	c.Env = append(os.Environ(), "ACE_RELAY="+d.ready.URL, command.EnvName("allow-loopback")+"=1", devrelay.SuiteVariable+"="+d.ready.URL)
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
 	c.WaitDelay = commandGrace
 	// With a receiver, the command does not inherit an ignored SIGPIPE.

@@ -192,7 +192,7 @@ func TestFindDevRelay(t *testing.T) {
 		"a relay that nobody answers":   {URL: hangsUp.URL, PID: os.Getpid()},
 		"a relay about to end":          {URL: answering(http.StatusServiceUnavailable), PID: os.Getpid()},
 	} {
-		path := filepath.Join(string(a.DevRelays()), "dev-relay-newer.json")
+		path := filepath.Join(string(a.DevRelays().Dir), "dev-relay-newer.json")
 		text, err := json.Marshal(d)
 		clitest.Must(t, err)
 		clitest.Must(t, ownerfile.Write(path, text))
@@ -208,7 +208,7 @@ func TestFindDevRelay(t *testing.T) {
 	}
 
 	// A file that leads elsewhere is an error: nobody but the user writes there.
-	path := filepath.Join(string(a.DevRelays()), "dev-relay-x.json")
+	path := filepath.Join(string(a.DevRelays().Dir), "dev-relay-x.json")
 	for _, text := range []string{`{"url":"https://relay.example","pid":1}`, `{"url":"x"}`, "", strings.Repeat(" ", devrelay.MaxFileBytes+1)} {
 		clitest.Must(t, ownerfile.Write(path, []byte(text)))
 		if _, err := a.DevRelays().Find(); fault.CodeOf(err) != fault.StorageFailed {
@@ -275,10 +275,8 @@ func TestActivityLine(t *testing.T) {
 	d.IO.Err = &stderr
 	busy := relaysvc.Activity{Sends: 12, Streams: 1, Agents: 4, Queued: 2}
 	d.drawActivity(busy)
-	d.IO.ErrTTY = true
-	d.drawActivity(busy)
 	const line = "12 sends, 1 stream, 4 agents, 2 queued"
-	if got, want := stderr.String(), line+"\n\r"+line+"\x1b[K\r"; got != want {
+	if got, want := stderr.String(), line+"\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	// With --quiet, or a command that uses standard error, no activity is shown, so

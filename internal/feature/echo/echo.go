@@ -1,8 +1,7 @@
 // Package echo is a test agent for development relays. It accepts every contact
 // request for ace:text:1 and returns each text with the prefix "echo: ".
 //
-// It is an ordinary endpoint that uses real HTTP. [Start] creates a temporary
-// identity for it.
+// It is an ordinary endpoint that uses real HTTP.
 package echo
 
 import (
@@ -40,6 +39,11 @@ type Config struct {
 	Relay string       // canonical URL of its home relay, on loopback
 	Dir   string       // folder of its store, made with mode 0700
 	Clock func() int64 // Unix seconds; nil: the system clock
+
+	// Identity and VaultKey open the store of an earlier run. If they are nil, the agent has
+	// a temporary identity.
+	Identity *kel.Identity
+	VaultKey *suite.Seed
 }
 
 // Agent is a running echo agent.
@@ -50,18 +54,23 @@ type Agent struct {
 	news     chan struct{} // holds a token when there is work
 }
 
-// Start creates and publishes an identity, and replies until Close. The relay
+// Start publishes the identity, and replies until Close. The relay
 // must be running. Codes: those of [core.Open] and [core.Endpoint.Publish].
 func Start(ctx context.Context, c Config) (*Agent, error) {
 	if c.Clock == nil {
 		c.Clock = func() int64 { return time.Now().Unix() }
 	}
-	identity, err := kel.Ephemeral(c.Clock())
-	if err != nil {
-		return nil, err
+	if c.Identity == nil {
+		identity, err := kel.Ephemeral(c.Clock())
+		if err != nil {
+			return nil, err
+		}
+		c.Identity = identity
+		c.VaultKey = suite.NewSeed()
 	}
+
 	endpoint, err := core.Open(ctx, core.Config{
-		Identity: identity, StorePath: filepath.Join(c.Dir, "store.db"), VaultKey: suite.NewSeed(),
+		Identity: c.Identity, StorePath: filepath.Join(c.Dir, "store.db"), VaultKey: c.VaultKey,
 		Relay: c.Relay, Profiles: []*profile.Manifest{profile.OfficialByID(profile.TextID)}, Loopback: true, Clock: c.Clock, ReceiveBy: "echo",
 		Card: descriptor.CardRecord{
 			Contact: descriptor.ContactOpen,
