@@ -18,6 +18,7 @@ func (e *Endpoint) CauseOf(ctx context.Context, out Outgoing) (cause access.Caus
 		MessageID:  out.MessageID,
 		Peer:       out.To,
 		Type:       out.Type,
+		CreatedAt:  out.QueuedAt,
 		State:      out.State,
 		LastError:  out.LastError,
 		Reason:     out.Reason,

@@ -61,6 +61,9 @@ func (s *Server) reader() advice.Reader {
 // adaptHint gives the error of a call a hint that its caller can follow.
 func (s *Server) adaptHint(caller token.Token, err error) error {
 	if hinted, ok := errors.AsType[*apperr.Hinted](err); ok && hinted.Advice != nil {
+		if caller.Only != "" { // advice may name another room
+			return apperr.SetHint(err, "tell the owner")
+		}
 		return apperr.Advise(err, s.reader(), *hinted.Advice)
 	}
 	if err == nil || caller.Name == "" {

@@ -168,10 +168,15 @@ func (o Observer) collectProfile(e *evidence) error {
 	if err != nil || agent == nil {
 		return err
 	}
+	pin, _, err := o.Tx.Pin(e.entry.Peer)
+	if err != nil {
+		return err
+	}
 
 	manifest, _ := o.Profiles.Profile(message.Profile)
 	e.Profile = manifest.ID
 	e.OwnDigest = manifest.Digest
+	e.LookedUpSince = pin.FetchedAt >= e.entry.CreatedAt
 	for _, listed := range agent.Profiles {
 		if listed.ID == manifest.ID {
 			e.PeerDigest = listed.Digest

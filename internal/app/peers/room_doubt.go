@@ -11,7 +11,11 @@ import (
 // WarnOfOldMembers warns if the user's list of a room's members may be out of date, and names a command
 // that repairs it.
 func (s *Service) WarnOfOldMembers(ctx context.Context, in room.Room, warn func(string, ...any)) {
-	doubt, _ := s.Rooms().Doubt(ctx, in) // the caller's own work reports a failing store
+	doubt, err := s.Rooms().Doubt(ctx, in)
+	if err != nil { // the caller's own work reports a failing store or a timeout
+		return
+	}
+
 	var cause, repair string
 	switch {
 	case len(doubt.Members) > 0:

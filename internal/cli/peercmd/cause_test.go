@@ -206,17 +206,19 @@ var causeCases = []causeCase{
 	{
 		name:    "peer lacks the profile",
 		real:    access.ProfileMissing,
+		alike:   []access.Reason{access.ProfileDiffers}, // until the next lookup
 		prepare: func(w *causeWorld) { w.installProfile(w.you, "4096") },
 		produce: (*causeWorld).awaitRejection,
 		unaware: []string{"ask"}, // its question is a text
 	},
 	{
-		name: "peer has another manifest",
-		real: access.ProfileDiffers,
+		name:  "peer has another manifest",
+		real:  access.ProfileDiffers,
+		alike: []access.Reason{access.ProfileMissing},
 		prepare: func(w *causeWorld) {
 			w.installProfile(w.peer, "2000")
 			w.installProfile(w.you, "4096")
-			w.you.Must("lookup", "bob")
+			w.setClock(10) // your last lookup is older than the message
 		},
 		produce: (*causeWorld).awaitRejection,
 		unaware: []string{"ask"},

@@ -70,6 +70,7 @@ type Observed struct {
 	// unsupported_schema. PeerDigest is "" unless the peer's descriptor lists it.
 	Profile               string
 	OwnDigest, PeerDigest string
+	LookedUpSince         bool // that descriptor was fetched after the message was queued
 
 	OwnEntryMissing bool // this identity's relays accept its requests, but do not serve its descriptor
 	Neighbours      int  // the linked nodes of the mesh
@@ -112,7 +113,7 @@ func (d Decision) Explain(o Observed, peer, self string) Cause {
 	case o.OwnEntryMissing:
 		return HiddenCause(self)
 	case o.Profile != "":
-		return o.profileCause()
+		return o.profileCause(peer)
 	case len(o.Failures) > 0:
 		return known(RetryDue, "the cause of the last failure has ended", o.retry()...)
 	case !o.Accepted && d.Reason != "":
@@ -151,26 +152,30 @@ func HiddenCause(self string) Cause {
 	}
 }
 
-// profileCause compares the manifests (08#manifest-format). The peer's descriptor may be older
-// than its last change, so equal digests prove nothing.
-func (o Observed) profileCause() Cause {
-	steps := []advice.Step{
+// profileCause compares the digests of the manifests (08#manifest-format).
+func (o Observed) profileCause(peer string) Cause {
+	install := []advice.Step{
 		thePeer.Must("with your manifest, or the ID of a bundled one, the peer must run", "profile", "install", "FILE"),
 		thePeer.Must("the peer must then run", "publish"),
 		you.Must("then send the message again"),
 	}
-	remove := thePeer.Must("to use yours, the peer must run", "profile", "remove", o.Profile)
 
-	switch o.PeerDigest {
-	case "":
-		return known(ProfileMissing, "this peer has not enabled the profile "+o.Profile, steps...)
-	case o.OwnDigest:
-		return Cause{
-			Reasons: []Reason{ProfileMissing, ProfileDiffers},
-			Advice: advice.New("this peer had not enabled the profile "+o.Profile+", or had a different manifest for it",
-				you.Must("compare the digests on both sides", "profile", "list")),
-		}
+	switch {
+	case o.PeerDigest == "" && o.LookedUpSince:
+		return known(ProfileMissing, "this peer has not enabled the profile "+o.Profile, install...)
+	case o.PeerDigest != "" && o.PeerDigest != o.OwnDigest:
+		remove := thePeer.Must("to use yours, the peer must run", "profile", "remove", o.Profile)
+		return known(ProfileDiffers, "this peer has a different manifest for the profile "+o.Profile,
+			slices.Insert(install, 0, remove)...)
 	}
-	return known(ProfileDiffers, "this peer has a different manifest for the profile "+o.Profile,
-		slices.Insert(steps, 0, remove)...)
+
+	// The descriptor is older than the peer's last change, or newer than the rejection.
+	step := you.Must("to see which", "why", peer)
+	if o.LookedUpSince {
+		step = you.Must("it publishes the same one as you now, so send the message again")
+	}
+	return Cause{
+		Reasons: []Reason{ProfileMissing, ProfileDiffers},
+		Advice:  advice.New("this peer had not enabled the profile "+o.Profile+", or had a different manifest for it", step),
+	}
 }
