@@ -114,6 +114,10 @@ type Config struct {
 	// Features attaches ace's bundled features, which other programs cannot define. Open
 	// calls each function once, before the endpoint is usable.
 	Features []func(*Endpoint) feature.Hooks
+	// MessageTimes announces that the endpoint understands times of writing and deadlines. Peers
+	// then state Message.WrittenAt in late messages, and rely on the program to respect
+	// Message.ValidUntil. Sending with OutMessage.ValidFor does not need it.
+	MessageTimes bool
 }
 
 // Endpoint sends and receives messages for one identity. Create it with [Open].
@@ -206,7 +210,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 			return c.Network.newClient(relayclient.Config{URLs: e.urls, Configured: []string{relay}, Transport: c.Transport})
 		},
 		Relay: c.Relay, Relays: e.relays, TemporaryRelay: c.TemporaryRelay, MeshOnly: e.meshOnly(), Sequential: c.PeersAtOnce == 1,
-		Profiles: e.profiles, Card: c.Card, Ext: c.Ext,
+		Profiles: e.profiles, Card: c.Card, Ext: c.Ext, MessageTimes: c.MessageTimes,
 		Node: func() *delivery.Node { return e.node },
 	})
 	e.net = &relayNet{client: e.client, home: c.Relay}
@@ -217,7 +221,7 @@ func Open(ctx context.Context, c Config) (*Endpoint, error) {
 		Identity: c.Identity, Store: e.store, Net: e.net, Profiles: e.profiles,
 		Accept: c.Accept, Home: c.Relay, MoreRelays: c.MoreRelays, URLs: e.urls, Policy: c.Policy, Capacity: c.Capacity,
 		Reconnect: c.Reconnect, Sequential: c.PeersAtOnce == 1, Unposted: c.Mesh.Offer, Links: c.Mesh.Links, Clock: c.Clock,
-		Features: e.features,
+		Features: e.features, ClockOffset: e.deadlineOffset,
 	}, now)
 	if err == nil {
 		e.sender = sender.New(sender.Config{Outbox: e.node, Clock: c.Clock, Slots: c.PeersAtOnce})

@@ -77,6 +77,9 @@ func outgoingPost(tx *store.Tx, postID string, postponed []string, now int64) (O
 		return Outgoing{}, err
 	}
 	out.PostID, out.Copies = p.ID, copies
+	for _, c := range copies {
+		out.Enforced = out.Enforced && c.Enforced
+	}
 	answered, _, err := tx.PostWithKey(p.Room, p.ReplyTo)
 	out.InReplyTo = answered.MessageID
 	return out, err

@@ -29,6 +29,10 @@ type OutMessage struct {
 	Lifetime int64
 	// File is the content of a file's message; see [StagedFile.Message].
 	File *StagedFile
+	// ValidFor, if not 0, sets a deadline this many seconds from now, within the limits of Lifetime.
+	// The retries end then, and a recipient that gets the message later rejects it with the code
+	// expired; see Outgoing.Enforced. Files and types with a profile rule cannot have a deadline.
+	ValidFor int64
 }
 
 // States of outgoing and received messages. A message counts as delivered only
@@ -82,7 +86,7 @@ type Outgoing struct {
 
 	WrittenAt  int64 // when it was enqueued; an approval does not change it
 	ValidUntil int64 // the deadline from OutMessage.ValidFor, or 0
-	Enforced   bool  // the recipient could enforce ValidUntil when the message was queued
+	Enforced   bool  // every recipient could enforce ValidUntil when the message was queued
 }
 
 // Enqueue validates a message and stores it durably in the outbox
@@ -116,6 +120,7 @@ func (e *Endpoint) EnqueueAll(ctx context.Context, messages []OutMessage) []Enqu
 	for i, m := range messages {
 		list[i] = delivery.Message{
 			To: m.To, Type: cmp.Or(m.Type, profile.TextType), ThreadID: m.ThreadID, Body: m.Body, RequestID: m.RequestID, Lifetime: m.Lifetime,
+			ValidFor: m.ValidFor,
 		}
 		if m.File != nil {
 			list[i].File = m.File.staged

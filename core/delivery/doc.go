@@ -49,7 +49,7 @@
 //  4. Verify the signature: verifySignature in receive_steps.go.
 //  5. Check the timestamp: checkWindow in receive_steps.go.
 //  6. Decrypt: open in receive_steps.go.
-//  7. Parse the content: readContent in receive_steps.go.
+//  7. Parse the content: readContent in receive_steps.go, and unwrap in receive_dated.go.
 //  8. Match the schema: matchBody in receive_steps.go.
 //  9. Deduplicate: deduplicate in receive_deliver.go, which uses [SeenStore].
 //  10. Apply the rules and commit: processContent in receive_deliver.go, and receive_rules.go.

@@ -23,6 +23,9 @@ func (n *Node) copyForFeature(tx *store.Tx, o feature.Original, peer string, now
 	}
 
 	entry := copyEntry(source, peer, now)
+	if err := n.setEnforced(tx, &entry, now); err != nil {
+		return err
+	}
 	action, err := n.judgeCopy(tx, entry, o)
 	if err != nil {
 		return err
@@ -101,6 +104,10 @@ func copyEntry(source store.OutboxEntry, peer string, now int64) store.OutboxEnt
 	}
 	if source.Deadline != 0 {
 		entry.Deadline = now + max(source.Deadline-source.CreatedAt, 1)
+	}
+	if source.ValidUntil != 0 {
+		entry.ValidUntil = source.ValidUntil
+		entry.Deadline = min(entry.Deadline, source.ValidUntil)
 	}
 	return entry
 }

@@ -31,6 +31,9 @@ func (n *Node) judgeLocal(tx *store.Tx, m feature.Message, now int64) error {
 		CreatedAt:     now,
 		State:         store.Pending,
 		NextAttemptAt: now,
+		Deadline:      m.ValidUntil,
+		ValidUntil:    m.ValidUntil,
+		Enforced:      m.ValidUntil != 0,
 	}
 
 	entry, err = n.underPolicy(tx, entry, searchMessage(m.ThreadID, m.Body, noSecret), now)

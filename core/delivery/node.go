@@ -53,6 +53,8 @@ type Config struct {
 	Clock func() int64
 	// Features is for ace's bundled features. nil means none.
 	Features *feature.Host
+	// ClockOffset, if not nil, returns the seconds to add to the local clock for deadlines.
+	ClockOffset func() int64
 }
 
 // Node sends and receives for one identity. It is safe for concurrent use,
@@ -76,6 +78,8 @@ type Node struct {
 	peers      *peers.Directory
 	clock      func() int64
 	features   *feature.Host
+
+	clockOffset func() int64 // or nil
 
 	sequential bool
 	reconnect  bool
@@ -128,6 +132,7 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		links:        c.Links,
 		router:       route.New(route.Config{Net: c.Net, Link: c.Links.send, Store: c.Store, Sequential: c.Sequential}),
 		clock:        c.Clock,
+		clockOffset:  c.ClockOffset,
 
 		sequential: c.Sequential,
 		reconnect:  c.Reconnect,

@@ -203,7 +203,10 @@ func (n *Node) findRecoveryData(ctx context.Context, a *attempt) error {
 // sealAttempt is 06#outbox-sender step 2 for a prepared attempt. It omits recovery data that
 // does not fit.
 func (n *Node) sealAttempt(a *attempt) (err error) {
-	content := a.content
+	content, err := n.datedContent(a)
+	if err != nil {
+		return err
+	}
 	if a.recovery != nil && hasRoomForRecovery(content, a.recovery) {
 		content.Admission = a.recovery
 		a.issued = a.renewal

@@ -48,6 +48,10 @@ func (n *Node) SetPostLifetime(seconds int64) {
 // defaultDeadline returns the Deadline of a message without its own lifetime, or 0 if the
 // protocol's seven days apply.
 func (n *Node) defaultDeadline(tx *store.Tx, e store.OutboxEntry, now int64) (int64, error) {
+	if e.ValidUntil != 0 {
+		return e.ValidUntil, nil
+	}
+
 	lifetime := n.lifetime.Load()
 	if isTextCopy(e) {
 		lifetime = cmp.Or(n.postLifetime.Load(), MaxLifetime)
@@ -157,6 +161,9 @@ func (n *Node) searchExpiredFile(ctx context.Context, messageID string, now int6
 // mayRevive applies the checks of a new message. The message is not held again, because
 // the peer may have it, and a denial promises that a message has never left.
 func (n *Node) mayRevive(tx *store.Tx, entry store.OutboxEntry, inFile secretSearch, now int64) error {
+	if entry.ValidUntil != 0 && now >= entry.ValidUntil {
+		return fault.New(fault.InvalidArgument, "message %s cannot be retried: its deadline has passed", entry.MessageID)
+	}
 	if _, governed := n.profiles.Rule(entry.Type); governed {
 		return fault.New(fault.InvalidArgument,
 			"message %s cannot be retried: it has expired, and its thread may have moved on", entry.MessageID)

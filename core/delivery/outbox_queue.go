@@ -21,6 +21,7 @@ type Message struct {
 	RequestID string        // local idempotency key, "" for none
 	Lifetime  int64         // seconds from now until the retries stop, 0 for the default; see [LongestLifetime]
 	File      *store.Staged // the content, if Type is that of a file
+	ValidFor  int64         // seconds from now until the recipient must not act on it, or 0
 }
 
 // Enqueue stores a message in the outbox, due immediately (06#outbox-sender). If the
@@ -59,6 +60,10 @@ func (n *Node) judgeEntry(
 		if err != nil {
 			return store.OutboxEntry{}, false, err
 		}
+	}
+
+	if err := n.setEnforced(tx, &entry, now); err != nil {
+		return store.OutboxEntry{}, false, err
 	}
 
 	entry, err = n.underPolicy(tx, entry, search, now)

@@ -157,6 +157,11 @@ func (n *Node) newEntry(m Message, now int64) (entry store.OutboxEntry, err erro
 	}
 
 	entry.Content, err = n.content(m)
+	if err != nil {
+		return entry, err
+	}
+
+	err = n.setValidity(&entry, m.ValidFor)
 	return entry, err
 }
 

@@ -205,6 +205,9 @@ func (n *Node) edit(tx *store.Tx, entry *store.OutboxEntry, body wire.Value, now
 	}
 
 	entry.Content = content
+	if err := checkRoomForDeadline(*entry); err != nil {
+		return err
+	}
 	if err := tx.ReplaceHeld(entry.Peer, entry.MessageID, content); err != nil {
 		return err
 	}

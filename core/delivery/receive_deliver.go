@@ -120,6 +120,9 @@ func (in *incoming) processMessage(tx *store.Tx) error {
 	if err := in.checkRepeated(tx); err != nil {
 		return err
 	}
+	if err := in.checkDeadline(tx); err != nil {
+		return err
+	}
 	if err := in.checkRule(tx); err != nil {
 		return err
 	}
@@ -132,6 +135,8 @@ func (in *incoming) processMessage(tx *store.Tx) error {
 		Body:       in.content.Body.Canonical(),
 		SentAt:     in.packet.Timestamp,
 		ReceivedAt: in.now,
+		WrittenAt:  in.times.WrittenAt,
+		ValidUntil: in.times.ValidUntil,
 	}
 	if in.n.features.IsControl(message.Type) {
 		return in.processControl(tx, message)

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/proto/access"
+	"github.com/ace-toolkit/ace/internal/proto/dated"
 )
 
 // incoming is one packet on its way through the receive pipeline.
@@ -34,6 +35,7 @@ type incoming struct {
 	plaintext []byte
 	peerKey   bool            // the packet was decrypted with a peer prekey
 	content   *packet.Content // nil before step 7; only Prekey is set if that step fails
+	times     dated.Times     // of the wrapper that step 7 has removed, or zero
 
 	contact  *admission.Contact         // of an ace:contact:1
 	source   *descriptor.PublishedAgent // verified, of an ace:contact:1

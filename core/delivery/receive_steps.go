@@ -93,6 +93,9 @@ func (in *incoming) readContent() (err error) {
 	if err != nil {
 		return in.refuse(err)
 	}
+	if err := in.unwrap(); err != nil {
+		return in.refuse(err)
+	}
 
 	if _, installed := in.n.profiles.Installed(in.content.Type, in.content.SchemaDigest); !installed {
 		return in.refuse(fault.New(fault.UnsupportedSchema,

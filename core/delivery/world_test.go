@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/proto/dated"
 )
 
 const (
@@ -63,6 +64,8 @@ type endpoint struct {
 	room  int64 // messages not yet handled, 0: the usual bound
 	laws  policy.Policy
 	node  *delivery.Node
+
+	listsDated bool
 }
 
 // newEndpoint makes an identity and publishes it with the given contact setting,
@@ -146,6 +149,9 @@ func (e *endpoint) publish(contact string) {
 		if m.ID != profile.CoreID {
 			listed = append(listed, descriptor.Profile{ID: m.ID, Digest: m.Digest})
 		}
+	}
+	if e.listsDated {
+		listed = dated.Add(listed)
 	}
 	e.update(func(tx *store.Tx) error {
 		previous := int64(-1)

@@ -19,6 +19,7 @@ func (e *Endpoint) Ask(ctx context.Context, m core.OutMessage) (question core.Ou
 	question, err = send.New(e.session).Send(ctx, send.Request{
 		Question: true, ExactBody: true, To: m.To, Type: m.Type, ThreadID: m.ThreadID, Body: m.Body,
 		RequestID: m.RequestID, Expire: time.Duration(m.Lifetime) * time.Second, File: m.File,
+		ValidFor: time.Duration(m.ValidFor) * time.Second,
 	})
 	if err == nil {
 		answer, err = e.AwaitAnswer(ctx, question)

@@ -239,6 +239,7 @@ func (a *App) endpointConfig(id *Identity) (c core.Config, origin string, err er
 		Lifetime:      own.Lifetime,
 		PostLifetime:  own.PostLifetime,
 		Reconnect:     id.Settings.Reconnect,
+		MessageTimes:  true,
 		MaxFileBytes:  own.MaxFileBytes,
 		MaxFilesBytes: own.MaxFilesBytes,
 		AuditSeconds:  own.AuditSeconds,

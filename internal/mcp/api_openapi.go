@@ -159,9 +159,9 @@ func resultSchemas() object {
 	const (
 		common   = "untrusted:strings unread?:integer? relayState?:string timedOut?:boolean "
 		names    = "name:string? handle:string? displayName?:string? "
-		warnings = "agentWarning?:string keyWarning?:string writtenBy?:object"
+		warnings = "agentWarning?:string keyWarning?:string deadlineWarning?:string writtenBy?:object"
 		outgoing = names + "messageId:string to:string type:string threadId:string? inReplyTo:string? status:string state:string attempts:integer " +
-			"queuedAt:integer nextAttemptAt:integer? reason:string? lastError:string? remoteCode:string? secret?:string " +
+			"queuedAt:integer nextAttemptAt:integer? reason:string? lastError:string? remoteCode:string? secret?:string validUntil?:integer " +
 			"room?:string roomId?:string postId?:string members?:object mentions?:object visibleTo?:string causes?:strings advice?:string "
 	)
 	failure := record("code:string message:string hint:string retryable:boolean reason?:string retryAfterSeconds?:integer", nil)

@@ -28,6 +28,7 @@ func askTool() tool {
 			required(text("text", wire.MaxPlaintextBytes, "The question.")),
 			text("threadId", maxName, "Only for a follow-up."),
 			text("idempotencyKey", maxName, "As in ace_send."),
+			integer("validForSeconds", 1, core.MaxLifetime, "As in ace_send."),
 			integer("waitSeconds", 0, 55, "Default 45."),
 		},
 		actions: []action{{name: "ask", scope: token.Send, run: (*call).ask}},

@@ -34,6 +34,9 @@ func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
 	c.describeCause(ctx, entry, o)
 	describeMentions(entry, c.sender.Mentions(ctx, o))
 	review, _ := c.sender.Review(ctx, o) // the action may have taken effect
+	if o.ValidUntil != 0 {
+		entry["validUntil"] = o.ValidUntil
+	}
 	if o.Secret != "" {
 		entry["secret"] = o.Secret
 	}

@@ -21,10 +21,14 @@ func (c *call) otherAgents(ctx context.Context) ([]object, error) {
 	return list, err
 }
 
-// addSendWarnings tells the author of a message if its idempotency key has returned another writer's,
-// and if an own agent will not get the message now. A message to an own agent is delivered at once,
-// even if nobody reads it. A confined token does not learn which agents the owner has.
+// addSendWarnings tells the author of a message if its deadline may be ignored, if its idempotency
+// key has returned another writer's, and if an own agent will not get the message now. A message to
+// an own agent is delivered at once, even if nobody reads it. A confined token does not learn which
+// agents the owner has.
 func (c *call) addSendWarnings(ctx context.Context, r result, out core.Outgoing) {
+	if out.ValidUntil != 0 && !out.Enforced {
+		r.members["deadlineWarning"] = "A recipient is not known to enforce deadlines, and may act on the message later."
+	}
 	if c.args.has("idempotencyKey") {
 		if by := view.NewWrittenBy(c.sender.WriterOf(ctx, out)); by != nil {
 			r.members["writtenBy"] = by

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -102,6 +103,7 @@ func (c *call) queue(ctx context.Context, request send.Request) (r result, err e
 // enqueue stores a message for c.peer, with the thread and the key that the arguments give.
 func (c *call) enqueue(ctx context.Context, request send.Request) (core.Outgoing, error) {
 	request.To, request.ThreadID, request.RequestID = cmp.Or(c.recipient, c.peer), c.args.text("threadId"), c.args.text("idempotencyKey")
+	request.ValidFor = time.Duration(c.args.integer("validForSeconds", 0)) * time.Second
 	// Send's own attempt also asks the home relay about the keys. The server is already
 	// connected to that relay, and should not add a request to each message.
 	request.QueueOnly = true

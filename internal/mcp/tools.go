@@ -7,6 +7,7 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app/token"
 )
@@ -91,6 +92,7 @@ func tools() []tool {
 			text("replyTo", maxName, "The messageId that this answers: acks it and continues its thread. All members see a reply to a post."),
 			boolean("private", "Reply only to the post's author."),
 			text("idempotencyKey", maxName, "Repeating a key returns the first message."),
+			integer("validForSeconds", 1, core.MaxLifetime, "It expires then, also at the peer."),
 			wait("the message has an outcome"),
 		},
 		actions: []action{{name: "send", scope: token.Send, run: (*call).send}},

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/proto/dated"
 	"github.com/ace-toolkit/ace/internal/proto/sealedpermit"
 )
 
@@ -143,6 +144,10 @@ func (s *Service) listed() []descriptor.Profile {
 		if m.ID != profile.CoreID {
 			list = append(list, descriptor.Profile{ID: m.ID, Digest: m.Digest})
 		}
+	}
+
+	if s.config.MessageTimes {
+		return dated.Add(list)
 	}
 	return list
 }

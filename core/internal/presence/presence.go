@@ -36,9 +36,10 @@ type Config struct {
 	MeshOnly       bool // there is no relay, and links carry the descriptor
 	Sequential     bool // contact one relay at a time
 
-	Profiles *profile.Set
-	Card     descriptor.CardRecord
-	Ext      wire.Value
+	Profiles     *profile.Set
+	Card         descriptor.CardRecord
+	Ext          wire.Value
+	MessageTimes bool
 	// Node returns the node, which knows what the documents must offer to lapsed and
 	// expected contacts. It is created after the service.
 	Node func() *delivery.Node

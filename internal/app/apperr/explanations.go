@@ -46,7 +46,7 @@ func Explanations() []Explanation {
 		{"relay_rejected", "the relay refused the request", "look up the relay's error code: ace explain CODE"},
 		{"blocked_address", "the peer's relay has a private or reserved address", "ask the peer to use a public relay; for local development, pass --allow-loopback"},
 		{"delivery_rejected", "the recipient rejected the message", "look up the recipient's error code (remote_code in JSON): ace explain CODE"},
-		{"expired", "no receipt arrived in seven days of retries; the peer may or may not have the message", "ask the peer whether it arrived, and send it again if not"},
+		{"expired", "the retries ended without a receipt, so the peer may or may not have the message; as the code of a rejection, the message arrived after its --valid-for", "ask the peer whether it arrived, and send it again if not"},
 		{"stale_descriptor", "a newer descriptor or card record is already known", "check the clock, and that no other machine publishes this identity"},
 		{"relay_unavailable", "the relay is unreachable or busy", "check the relay's address and try again later; queued messages are retried. Behind a proxy, see ace help network"},
 		{"relay_protocol_error", "the relay's response does not follow the ACE protocol", "check that the URL points to an ACE relay"},

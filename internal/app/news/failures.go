@@ -110,7 +110,8 @@ func (f *Failure) examine(tx *store.Tx, now int64) (over bool, err error) {
 	if f.ContactEnded = e.Reason == delivery.ReasonRevoked && !e.Abandoned; f.ContactEnded {
 		return e.State != store.Expired || e.SettledAt != f.At, nil
 	}
-	f.Retryable = !app.NeedsThread(e.Type)
+	pastDeadline := e.ValidUntil != 0 && now >= e.ValidUntil
+	f.Retryable = !app.NeedsThread(e.Type) && !pastDeadline
 	if e.Type == file.ID && !f.Unchecked {
 		f.Retryable, err = tx.CanReopenFile(f.MessageID)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -65,6 +66,10 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 	m := feature.Message{ID: from.OwnMessageID(r.RequestID), Peer: r.To, Type: r.Type, ThreadID: r.ThreadID, Body: r.Body}
 	sender, _ := s.Sender() // the session does not open with an invalid one
 	m.Sender = string(sender)
+	if r.ValidFor != 0 {
+		m.ValidUntil = s.Now() + int64(r.ValidFor/time.Second)
+	}
+
 	var held bool
 	err := s.Endpoint().FeatureHost().Update(ctx, func(tx *feature.Tx) (err error) {
 		if _, held, err = tx.Store.Outbox(m.ID); err != nil || held {
@@ -105,15 +110,18 @@ func (s *Sender) ownMessage(ctx context.Context, messageID string) (core.Outgoin
 	}
 
 	out := core.Outgoing{
-		MessageID: m.MessageID,
-		To:        m.Peer.ID,
-		Type:      m.Type,
-		ThreadID:  m.ThreadID,
-		InReplyTo: m.InReplyTo,
-		Body:      m.Body,
-		State:     core.StateDelivered,
-		QueuedAt:  m.SentAt,
-		SettledAt: m.At,
+		MessageID:  m.MessageID,
+		To:         m.Peer.ID,
+		Type:       m.Type,
+		ThreadID:   m.ThreadID,
+		InReplyTo:  m.InReplyTo,
+		Body:       m.Body,
+		State:      core.StateDelivered,
+		QueuedAt:   m.SentAt,
+		SettledAt:  m.At,
+		WrittenAt:  m.WrittenAt,
+		ValidUntil: m.ValidUntil,
+		Enforced:   m.ValidUntil != 0,
 	}
 	if _, state := s.Agents().StateOf(ctx, agents.Mail{Peer: out.To, MessageID: messageID}); state == agents.Confined {
 		out.State = core.StateQueued

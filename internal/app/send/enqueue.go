@@ -63,6 +63,7 @@ func (g *group) prepareAndCommit(ctx context.Context, items []*groupItem) {
 			item.Err = s.ExplainPolicy(ctx, threadError(item.Err, item.request))
 		} else if agents.TokenOf(ctx) == "" { // the caller of a server gets the warnings in its result
 			s.warnIf(s.AgentWarning(ctx, item.Outgoing))
+			g.warnOfUnenforced(item.Outgoing)
 			if item.request.RequestID != "" {
 				s.warnIf(s.KeyWarning(ctx, item.Outgoing))
 			}
@@ -131,7 +132,16 @@ func (s *Sender) enqueueAgain(ctx context.Context, r Request) (out core.Outgoing
 }
 
 func (r *Request) message(body wire.Value) core.OutMessage {
-	return core.OutMessage{To: r.To, Type: r.Type, ThreadID: r.ThreadID, Body: body, RequestID: r.RequestID, Lifetime: int64(r.Expire / time.Second), File: r.File}
+	return core.OutMessage{
+		To:        r.To,
+		Type:      r.Type,
+		ThreadID:  r.ThreadID,
+		Body:      body,
+		RequestID: r.RequestID,
+		Lifetime:  int64(r.Expire / time.Second),
+		ValidFor:  int64(r.ValidFor / time.Second),
+		File:      r.File,
+	}
 }
 
 // readyToSend checks the policy, requests contact if asked to, and returns the final

@@ -43,8 +43,9 @@ type group struct {
 	// checkKeys, if not nil, is called before each round of first attempts.
 	checkKeys func()
 
-	attempts sync.WaitGroup
-	handles  sync.Map // ACE IDs by handle; a binding is permanent (04#card-record)
+	unenforced sync.Map // the recipients that warnOfUnenforced has named
+	attempts   sync.WaitGroup
+	handles    sync.Map // ACE IDs by handle; a binding is permanent (04#card-record)
 }
 
 // groupOfOne returns a group whose only time limit is the caller's context.

@@ -28,6 +28,9 @@ func Outcome(out core.Outgoing) error {
 		}
 		e := fault.New(fault.DeliveryRejected, "the peer rejected the message: %q", out.RemoteCode)
 		e.Remote = out.RemoteCode
+		if out.RemoteCode == string(fault.Expired) {
+			return apperr.SetHint(e, "it arrived after its deadline; if it still matters, send it as a new message")
+		}
 		if hint := files.RefusalHint(out.RemoteCode); hint != "" {
 			return apperr.SetHint(e, "%s", hint)
 		}

@@ -29,6 +29,8 @@ type Request struct {
 	QueueOnly bool
 	// Expire, if not 0, stops the retries this long after the message is queued.
 	Expire time.Duration
+	// ValidFor, if not 0, sets a deadline that also holds at the recipient.
+	ValidFor time.Duration
 	// File, if not nil, is sent instead of Type and Body; see [files.Service.Stage].
 	File *core.StagedFile
 	// Question opens a thread for the answer; see package ask. ThreadID is then that of the
@@ -60,6 +62,9 @@ func (r *Request) Complete(id *app.Identity, known config.Vocabulary) error {
 		return err
 	}
 	if err := r.checkExpire(); err != nil {
+		return err
+	}
+	if err := r.checkValidFor(known); err != nil {
 		return err
 	}
 	return r.checkThread()

@@ -10,6 +10,7 @@ import (
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/proto/dated"
 	"github.com/ace-toolkit/ace/internal/proto/fileoffer"
 )
 
@@ -94,5 +95,5 @@ func draftMembers(d core.Draft) map[string]any {
 
 // IsAutomaticProfile reports whether ace lists a profile in a descriptor without a setting for it.
 func IsAutomaticProfile(id string) bool {
-	return id == fileoffer.ID || id == room.ProfileID || id == room.SyncProfileID
+	return id == fileoffer.ID || id == room.ProfileID || id == room.SyncProfileID || id == dated.ID
 }

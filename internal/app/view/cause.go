@@ -61,6 +61,8 @@ func Cause(code string) string {
 		return "the recipient does not take this type of message"
 	case fault.UnknownPrekey:
 		return "the recipient's machine did not have the key to open it"
+	case fault.Expired:
+		return "it arrived after its deadline"
 	case fault.DecryptionFailed:
 		return "the recipient could not decrypt it"
 	case fault.ThreadBusy:

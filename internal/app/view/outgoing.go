@@ -31,6 +31,10 @@ type OutgoingResult struct {
 	Secret string `json:"secret,omitempty"`
 	// Damaged reports that the stored message cannot be decrypted, so it cannot be sent.
 	Damaged bool `json:"damaged"`
+	// ValidUntil is the deadline from --valid-for. With it, DeadlineEnforced says whether every
+	// recipient was known to enforce it when the message was queued.
+	ValidUntil       int64 `json:"valid_until,omitempty"`
+	DeadlineEnforced *bool `json:"deadline_enforced,omitempty"`
 	// Cause is omitted unless something is known to be in the way.
 	Cause *CauseResult `json:"cause,omitempty"`
 	PostFields
@@ -46,8 +50,18 @@ func NewOutgoingResult(o core.Outgoing) OutgoingResult {
 		State: o.State, Reason: OrNull(o.Reason), HeldAt: TimeOrNull(o.HeldAt), ApprovalEnds: TimeOrNull(o.HeldUntil), Attempts: o.Attempts, Relay: OrNull(o.Relay), QueuedAt: o.QueuedAt,
 		NextAttemptAt: TimeOrNull(o.NextAttemptAt), ExpiresAt: TimeOrNull(o.ExpiresAt), SettledAt: TimeOrNull(o.SettledAt),
 		RemoteCode: OrNull(o.RemoteCode), LastError: OrNull(o.LastError), RequestID: OrNull(o.RequestID), Damaged: o.Damaged, Secret: o.Secret,
-		PostFields: NewPostFields(o),
+		PostFields:       NewPostFields(o),
+		ValidUntil:       o.ValidUntil,
+		DeadlineEnforced: deadlineEnforced(o),
 	}
+}
+
+// deadlineEnforced returns nil for a message without a deadline.
+func deadlineEnforced(o core.Outgoing) *bool {
+	if o.ValidUntil == 0 {
+		return nil
+	}
+	return &o.Enforced
 }
 
 // Render writes the state of the message and what happens next.
@@ -86,6 +100,9 @@ func (r OutgoingResult) Render(p *Page) {
 		if r.State == core.StateQueued && r.NextAttemptAt != nil {
 			p.Line("next attempt %s, by ace pull or ace listen", p.At(*r.NextAttemptAt))
 		}
+	}
+	if r.ValidUntil != 0 {
+		p.Line("valid until %s", p.Time(r.ValidUntil))
 	}
 	if r.ThreadID != nil && (r.InReplyTo == nil || *r.ThreadID != threadid.Reply(*r.InReplyTo)) { // that thread only names the message
 		p.Line("on thread %s", termtext.Line(*r.ThreadID))

@@ -3,6 +3,7 @@ package mailboxcmd
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -24,6 +25,7 @@ type replyOptions struct {
 	ack, private          bool
 	file, name            string
 	text                  command.TextOptions
+	validFor              time.Duration
 }
 
 // NewReplyCmd returns ace reply.
@@ -54,6 +56,7 @@ as an offer or a file, use ace send --thread.`,
 	f.BoolVar(&o.ack, "ack", false, "mark the message as handled once the reply is queued")
 	f.BoolVar(&o.private, "private", false, "answer a post only to its author, not to the room")
 	f.StringVar(&o.requestID, "request-id", "", "queue at most one message for this `KEY`, so that a retry is safe")
+	command.ValidForVar(f, &o.validFor)
 	o.text.AddTo(f)
 	o.addFileFlags(f)
 	return a.Leaf(c, 1, 2, []any{view.OutgoingResult{}}, func(ctx context.Context, args []string) error {
@@ -86,7 +89,14 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 			return err
 		}
 		a.WarnOfKey(s.KeyEnds())
-		request := send.Request{To: m.Peer.ID, Answers: send.Answered{MessageID: m.MessageID, ThreadID: m.ThreadID}, Body: body, RequestID: o.requestID, Private: o.private}
+		request := send.Request{
+			To:        m.Peer.ID,
+			Answers:   send.Answered{MessageID: m.MessageID, ThreadID: m.ThreadID},
+			Body:      body,
+			RequestID: o.requestID,
+			Private:   o.private,
+			ValidFor:  o.validFor,
+		}
 		queued := func() {
 			if _, isPost := room.ParsePost(m.Type, m.ThreadID); isPost && o.private {
 				a.Say("only %s sees this reply", termtext.Line(cmp.Or(m.Peer.Petname, view.ShortID(m.Peer.ID))))

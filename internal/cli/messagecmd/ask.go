@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -31,6 +32,7 @@ type askOptions struct {
 	files             []string
 	name              string
 	text              command.TextOptions
+	validFor          time.Duration
 }
 
 // NewAskCmd returns ace ask.
@@ -70,6 +72,7 @@ for approval, the command says so and keeps waiting.`,
 	f.StringArrayVar(&o.files, "file", nil, "ask about `FILE`, a folder, or - for standard input; TEXT is the caption")
 	f.StringVar(&o.name, "name", "", "the `NAME` that the recipient sees for --file")
 	command.NoEnv(f, "file", "name")
+	command.ValidForVar(f, &o.validFor)
 	o.text.AddTo(f)
 	return a.Leaf(c, 1, 2, []any{view.MessageResult{}}, func(ctx context.Context, args []string) error {
 		return runAsk(a.AskAboutSecrets(ctx), a, args[0], args[1:], o)
@@ -78,7 +81,7 @@ for approval, the command says so and keeps waiting.`,
 
 // content returns the request for a text, or else the source of a file.
 func (o askOptions) content(ctx context.Context, a *command.Invocation, text []string) (r send.Request, sources []command.Source, err error) {
-	r = send.Request{Question: true, ThreadID: o.thread, RequestID: o.requestID}
+	r = send.Request{Question: true, ThreadID: o.thread, RequestID: o.requestID, ValidFor: o.validFor}
 	switch {
 	case len(o.files) > 1:
 		err = apperr.SetHint(apperr.Usagef("a question takes one --file"), "put the files in a folder and name the folder")

@@ -28,7 +28,7 @@ type sendOptions struct {
 	body, bodyFile     string
 	set, setFiles      []string
 	thread, requestID  string
-	expire             time.Duration
+	expire, validFor   time.Duration
 	given              func(flag string) bool
 	batch              string
 	lines              bool
@@ -67,6 +67,10 @@ asks on a terminal, and warns in a script.
 If your policy requires approval (see ace help config), the message stays on
 this machine until you run ace outbox approve.
 
+With --valid-for, the recipient rejects a message that arrives too late, and
+starts no handler for one that has expired in its inbox. The command warns if
+the recipient's program is not known to do that. --expire only stops retries.
+
 With --request-id, repeating the command does not queue a second message. It
 prints the current state of the first one.
 
@@ -93,9 +97,10 @@ wakes a member's agents only if it mentions them: @bob, @bob+backend or @all.
 
 --lines makes a message of each line of standard input. --batch reads one JSON
 object per line, with "to", either "text" or "type" and "body", and optionally
-"thread_id" and "request_id". PEER, --type and --thread are then optional
-defaults, and --request-id KEY gives line N the key KEY:N. Both work on an
-endless pipe, and --timeout applies to each message. Blank lines are skipped.
+"thread_id", "request_id" and "valid_for". PEER, --type, --thread and
+--valid-for are then optional defaults, and --request-id KEY gives line N the
+key KEY:N. Both work on an endless pipe, and --timeout applies to each message.
+Blank lines are skipped.
 Every other line gets one result, in input order. A failed line does not stop
 the command, and the most severe failure sets the exit status.`,
 		Example: `  ace send @bob@relay.example "hello"
@@ -122,6 +127,7 @@ the command, and the most severe failure sets the exit status.`,
 	f.StringVar(&o.thread, "thread", "", "ID of the `THREAD` to send in")
 	a.CompleteOption(c, "thread", command.ThreadValues)
 	command.DurationVar(f, &o.expire, "expire", 0, "stop retrying after this `DURATION`, at most 90d for texts and files and 7d for other types (default: outbox.expire or 7d); a relayed message may still arrive")
+	command.ValidForVar(f, &o.validFor)
 	o.given = f.Changed
 	f.StringVar(&o.requestID, "request-id", "", "idempotency `KEY`: the same key never queues a second message")
 	f.StringVar(&o.batch, "batch", "", "send one message per JSON line of `FILE`, or - for standard input")
@@ -177,7 +183,7 @@ func (o *sendOptions) request(a *command.Invocation, text []string) (r send.Requ
 	a.WarnOfStrayRules(a.Config(), nil)
 	o.known = known
 	r = send.Request{
-		Type: o.messageType, ThreadID: o.thread, RequestID: o.requestID, Expire: o.expire,
+		Type: o.messageType, ThreadID: o.thread, RequestID: o.requestID, Expire: o.expire, ValidFor: o.validFor,
 		ExactBody: o.body != "" || o.bodyFile != "", Connect: o.connect, QueueOnly: o.noAttempt,
 	}
 	if err := r.Complete(id, known); err != nil || len(o.files) > 0 {

@@ -117,7 +117,7 @@ func (o *sendOptions) checkBatch(args []string) error {
 	if err := o.checkCommon(); err != nil {
 		return err
 	}
-	return (&send.Request{ThreadID: o.thread, Expire: o.expire}).Complete(nil, nil)
+	return (&send.Request{ThreadID: o.thread, Expire: o.expire, ValidFor: o.validFor}).Complete(nil, nil)
 }
 
 func isText(typed string) bool {
@@ -139,7 +139,14 @@ func checkBeforeReading(ctx context.Context, a *command.Invocation, s *app.Sessi
 
 // lineRequest returns the message of a line. The peer and the flags are its defaults.
 func (o *sendOptions) lineRequest(peer string, line userinput.Line) (r send.Request, err error) {
-	r = send.Request{To: peer, Type: o.messageType, ThreadID: o.thread, Expire: o.expire, Connect: o.connect}
+	r = send.Request{
+		To:       peer,
+		Type:     o.messageType,
+		ThreadID: o.thread,
+		Expire:   o.expire,
+		ValidFor: o.validFor,
+		Connect:  o.connect,
+	}
 	if o.requestID != "" {
 		r.RequestID = o.requestID + ":" + strconv.Itoa(line.Number)
 	}
@@ -162,12 +169,27 @@ func (o *sendOptions) parseBatchLine(line []byte, r send.Request) (send.Request,
 	if err != nil {
 		return r, err
 	}
-	var text string
-	err = command.LineMembers(v, []string{"to", "text", "type", "body", "thread_id", "request_id"},
-		map[string]*string{"to": &r.To, "text": &text, "type": &r.Type, "thread_id": &r.ThreadID, "request_id": &r.RequestID})
+	var text, validFor string
+	err = command.LineMembers(v, []string{"to", "text", "type", "body", "thread_id", "request_id", "valid_for"},
+		map[string]*string{
+			"to":         &r.To,
+			"text":       &text,
+			"type":       &r.Type,
+			"thread_id":  &r.ThreadID,
+			"request_id": &r.RequestID,
+			"valid_for":  &validFor,
+		})
 	if err != nil {
 		return r, err
 	}
+
+	if member, _ := v.Get("valid_for"); member.Kind() != wire.Null {
+		r.ValidFor, err = send.ParseValidFor(validFor)
+		if err != nil {
+			return r, apperr.Usagef(`"valid_for" %v`, err)
+		}
+	}
+
 	given, _ := v.Get("text")
 	r.Body, _ = v.Get("body")
 	hasText, hasBody := given.Kind() != wire.Null, r.Body.Kind() != wire.Null
