@@ -20,6 +20,7 @@ func (e *Endpoint) CauseOf(ctx context.Context, out Outgoing) (cause access.Caus
 		Type:       out.Type,
 		CreatedAt:  out.QueuedAt,
 		State:      out.State,
+		Attempts:   out.Attempts,
 		LastError:  out.LastError,
 		Reason:     out.Reason,
 		RemoteCode: out.RemoteCode,

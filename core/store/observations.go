@@ -49,6 +49,13 @@ func (o Observations) LastFailed(peer string) (messageID string, err error) {
 	return messageID, err
 }
 
+// FailedFirstInLine returns the next message to a peer that awaits its first attempt, if an attempt
+// that did not count has failed.
+func (o Observations) FailedFirstInLine(peer string) (OutboxEntry, bool, error) {
+	return o.tx.oneOutbox("SELECT "+outboxColumns+` FROM outbox WHERE last_error <> '' AND seq = (
+		SELECT min(seq) FROM outbox WHERE peer = ? AND state = 'pending' AND attempts = 0)`, peer)
+}
+
 // Unsupported returns, by peer, the last message that the peer has rejected with
 // unsupported_schema since a time, unless it has accepted a later one of that type.
 func (o Observations) Unsupported(since int64) (map[string]string, error) {

@@ -59,6 +59,7 @@ var reads = map[string]struct {
 	"FirstMessage":    {"a caller waits for it; an index covers the unhandled messages", []string{"core/inbox.go"}},
 	"RelayFailures":   {"kept for released programs", nil},
 	"FailingPeers":    {"a front end explains delays; it reads only pending messages", []string{"core/internal/diagnosis/delays.go", "core/internal/diagnosis/observe.go"}},
+	"Unsupported":     {"it scans only its own subquery, which has a row for each peer that rejected a type", []string{"core/internal/diagnosis/delays.go", "core/internal/diagnosis/observe.go"}},
 	"LastFailed":      {"likewise", []string{"core/internal/diagnosis/observe.go"}},
 	"MailThreads":     {"the owner filters by thread", nil},
 

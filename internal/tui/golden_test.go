@@ -3,6 +3,7 @@ package tui
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -87,6 +88,8 @@ func TestGoldenMailboxes(t *testing.T) {
 func TestGoldenStartup(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
+	// With these variables, the command in the warning needs no flags.
+	w.env = map[string]string{"ACE_HOME": w.dir, "ACE_CONFIG": filepath.Join(w.dir, "config.toml")}
 	d := w.open(Options{}).resize(80, 16).golden("first-run")
 	w.create("alice", []byte("open sesame"), 10)
 	d.press("enter", "guess").golden("passphrase").press("enter").see("✗", "Unlock alice")

@@ -61,6 +61,11 @@ func (e Endpoint) CountNeighbours(ctx context.Context) int {
 
 // OfEntry returns the cause for one outgoing message, whose content it does not need.
 func (o Observer) OfEntry(entry store.OutboxEntry) (access.Cause, error) {
+	entry, err := o.firstInLine(entry)
+	if err != nil {
+		return access.Cause{}, err
+	}
+
 	stage := access.Attempt
 	switch {
 	case entry.State == store.Pending && entry.LastError == "":
@@ -85,6 +90,20 @@ func (o Observer) OfEntry(entry store.OutboxEntry) (access.Cause, error) {
 		e.Accepted = stage == access.Attempt
 	}
 	return o.explain(e), nil
+}
+
+// firstInLine returns the message whose first attempt must precede that of entry, or else entry.
+// An attempt with a refused clock does not count, so its message stays ahead of the others.
+func (o Observer) firstInLine(entry store.OutboxEntry) (store.OutboxEntry, error) {
+	if entry.State != store.Pending || entry.Attempts > 0 || entry.LastError != "" {
+		return entry, nil
+	}
+
+	first, found, err := o.Tx.Observations().FailedFirstInLine(entry.Peer)
+	if err != nil || !found {
+		return entry, err
+	}
+	return first, nil
 }
 
 // OfPeer returns the cause for the messages to a peer.

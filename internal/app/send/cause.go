@@ -53,14 +53,13 @@ func (s *Sender) describeFailure(ctx context.Context, out core.Outgoing, failed 
 		return s.describeTimeout(ctx, out.To, failed)
 	}
 
-	var cause access.Cause
-	if out.LastError != "" {
-		cause = s.Cause(ctx, out)
-	} else if d := s.decisionBehind(ctx, out.To, failed); d.Reason != "" { // the content of a file has no attempt row
+	isRecorded := out.LastError != "" // the failure of a file's content is not
+	if d := s.decisionBehind(ctx, out.To, failed); !isRecorded && d.Reason != "" {
 		return s.peers.Advice(ctx, d)
 	}
 
-	isVague := !cause.Exists() || cause.Allows(access.RelayDown, access.Unexplained)
+	cause := s.Cause(ctx, out)
+	isVague := !isRecorded || !cause.Exists() || cause.Allows(access.RelayDown, access.Unexplained)
 	if failed == nil || !isVague {
 		return s.Reader().Render(cause.Advice)
 	}

@@ -30,6 +30,7 @@ var causeWords = map[access.Reason]string{
 	access.PeerKeyEnded:    `signing key of this peer has expired`,
 	access.RenewalDue:      `need a new permit|changed its signing key|replaced key`,
 	access.PeerUnpublished: `has unpublished`,
+	access.KeysUnpublished: `new keys are not published`,
 	access.PeerMoved:       `or moved`,
 	access.BlockedByPeer:   `blocked you|a block look|does not accept messages`,
 	access.ProfileMissing:  `not enabled the profile`,
@@ -40,12 +41,15 @@ var causeWords = map[access.Reason]string{
 }
 
 // notServed are the causes for which a relay does not serve a peer. It does not tell them apart.
-var notServed = []access.Reason{access.PeerUnpublished, access.PeerMoved, access.PeerSuspended, access.RelayLostData}
+var notServed = []access.Reason{
+	access.PeerUnpublished, access.PeerMoved, access.KeysUnpublished, access.PeerSuspended, access.RelayLostData,
+}
 
 // causeWorld has two contacts at one relay. You call the peer bob.
 type causeWorld struct {
 	*adviceWorld
 	site    *site
+	newHome *site    // the relay to which the peer has moved, or nil
 	content []string // the arguments of ace send after the recipient
 	id      string   // of your message
 	backup  string   // of the relay, from before the peer registered
@@ -175,12 +179,22 @@ var causeCases = []causeCase{
 		unaware: receivers,
 	},
 	{
-		name:    "peer's key renewed and not published",
-		produce: func(w *causeWorld) { w.peer.Must("identity", "delegate", "--no-publish") },
+		name:  "peer's key renewed and not published",
+		real:  access.KeysUnpublished,
+		alike: notServed,
+		produce: func(w *causeWorld) {
+			w.peer.Must("identity", "delegate", "--no-publish")
+			w.peer.Must("pull") // the relay learns of the key
+		},
 	},
 	{
-		name:    "peer's key rotated and not published",
-		produce: func(w *causeWorld) { w.peer.rotate("--no-publish") },
+		name:  "peer's key rotated and not published",
+		real:  access.KeysUnpublished,
+		alike: notServed,
+		produce: func(w *causeWorld) {
+			w.peer.rotate("--no-publish")
+			w.peer.Must("pull") // the relay learns of the key
+		},
 	},
 	{
 		name:    "peer unpublished",
@@ -193,7 +207,8 @@ var causeCases = []causeCase{
 		real:  access.PeerMoved,
 		alike: notServed,
 		produce: func(w *causeWorld) {
-			w.peer.Must("identity", "move", newSite(w.t, 0).url, "--yes")
+			w.newHome = newSite(w.t, 0)
+			w.peer.Must("identity", "move", w.newHome.url, "--yes")
 			w.site.admin("relay", "id", "purge", w.peer.id, "--confirm", w.peer.id) // until then, the old relay works too
 		},
 		unaware: receivers,
@@ -264,6 +279,13 @@ func newCauseWorld(t *testing.T, daysAgo int64) *causeWorld {
 
 func (w *causeWorld) send(flags ...string) []string {
 	return slices.Concat([]string{"send", "bob"}, w.content, flags)
+}
+
+func (w *causeWorld) advance(seconds int64) {
+	w.setClock(w.site.Ahead.Load() + seconds)
+	if w.newHome != nil {
+		w.newHome.Ahead.Add(seconds)
+	}
 }
 
 func (w *causeWorld) fillQueue() {
@@ -347,11 +369,15 @@ func (w *causeWorld) take(steps []view.StepResult) {
 		}
 
 		switch actor := advice.Actor(step.Actor); {
-		case len(args) == 0, args[0] == "doctor": // it only reports
+		case len(args) == 0:
 		case actor == advice.Operator:
 			w.site.admin(args...)
 		case actor == advice.Peer:
 			w.peer.Must(append(args, "--yes")...)
+		case step.Optional: // doctor fails if it warns, and a retry if it meets the next cause
+			if r := w.you.Try(args...); r.Status == apperr.ExitUsage {
+				w.t.Errorf("ace %v: %s", args, r.Err)
+			}
 		default:
 			w.you.Must(append(args, "--yes")...)
 		}
@@ -393,14 +419,15 @@ func TestEveryFrontEndNamesTheCause(t *testing.T) {
 			if c.byHand != nil {
 				c.byHand(w)
 			}
-			if cause != nil {
-				w.take(cause.Steps)
+			w.take(cause.Steps)
+			if next := w.explained("trace", w.id); next != nil && next.Reasons[0] == string(access.RenewalDue) {
+				w.take(next.Steps) // published keys void the permit
 			}
 			if w.state() == "rejected" { // the last step says so
 				w.id = w.you.Must(w.send("--jq", ".message_id")...)
 			}
 			w.exchange()
-			w.setClock(w.site.Ahead.Load() + 900) // the other messages follow their schedule
+			w.advance(900) // the other messages follow their schedule
 			w.exchange()
 			if state := w.state(); state != "delivered" {
 				t.Fatalf("after the advice, the message is %s:\n%s", state, w.you.output("trace", w.id))

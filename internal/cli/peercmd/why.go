@@ -286,6 +286,9 @@ func runWhy(ctx context.Context, a *command.Invocation, typed string, offline bo
 		if err != nil {
 			return err
 		}
+		if !offline {
+			defer s.SendWoken(ctx) // the lookup may have ended a cause
+		}
 		return a.Print(newWhyResult(ctx, s, y))
 	})
 }

@@ -119,12 +119,17 @@ func (f Failure) askedWait() string {
 	return ", and asked for a pause of " + span.String(time.Duration(f.RetryAfter)*time.Second)
 }
 
+// KeysUnpublished means that the peer has registered new keys, but no descriptor for them. A relay
+// then drops the old one (07#registration).
+const KeysUnpublished Reason = "keys_unpublished"
+
 // whyMissing says in words what missingReasons lists.
-const whyMissing = "the peer has unpublished or moved, or the relay has suspended it or lost data"
+const whyMissing = "the peer has unpublished or moved, its new keys are not published, " +
+	"or the relay has suspended it or lost data"
 
 // missingReasons are the causes for which a relay does not serve a peer. They look alike.
 func missingReasons() []Reason {
-	return []Reason{PeerUnpublished, PeerMoved, PeerSuspended, RelayLostData}
+	return []Reason{PeerUnpublished, PeerMoved, KeysUnpublished, PeerSuspended, RelayLostData}
 }
 
 // refusalCause explains not_permitted, which a relay answers for an unknown recipient, a void
@@ -148,7 +153,7 @@ func (f Failure) refusalCause(p parties) Cause {
 	return Cause{
 		Reasons: append(missingReasons(), RenewalDue, BlockedByPeer),
 		Advice: advice.New("the relay refused the message, and does not say why: "+whyMissing+
-			"; new keys of the peer and a block look the same",
+			"; a void permit and a block look the same",
 			you.May("to look the peer up", "why", p.peer)),
 	}
 }
