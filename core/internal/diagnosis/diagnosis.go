@@ -148,6 +148,16 @@ func (x *exam) read(tx *store.Tx) (err error) {
 	}
 	x.entryMissing = missingAt != 0
 
+
+	kept, err := x.Presence.KeptDescriptor(tx, x.now)
+	if err != nil {
+		return err
+	}
+	if kept != nil {
+		x.Descriptor = Descriptor{Relay: x.Relay, ExpiresAt: kept.ExpiresAt}
+		return nil
+	}
+
 	own, ok, err := tx.Own(store.OwnDescriptor)
 	if err != nil || !ok || own.Relay == "" {
 		return err

@@ -170,6 +170,10 @@ func (s *Service) KeptDescriptor(tx *store.Tx, now int64) (*store.KeptDescriptor
 		return nil, err
 	}
 
+	if strings.HasPrefix(m.Disclosed, "https://") {
+		return nil, nil // real contacts may write to the temporary relay, so upkeep is needed
+	}
+
 	log := s.config.Identity.State()
 	usable := now < m.Kept.ExpiresAt && m.Kept.KELEnd == log.LastHash() && log.Usable(now)
 	if !usable || !slices.Contains(m.Kept.Relays, s.config.Relay) {

@@ -106,6 +106,27 @@ func TestDevRelayRestartKeepsPortAndEcho(t *testing.T) {
 	}
 }
 
+func TestSuiteLeavesRealIdentityIntact(t *testing.T) {
+	s := clitest.NewStage(t)
+	home := serveWith(t, s.IO(""), "--self-signed", clitest.FreeAddress(t), "--data", filepath.Join(s.Dir, "r"))
+	s.Must("init", "--allow-loopback", "--relay", home.URL+"#"+home.Fingerprint)
+	status := func() string { return s.Must("status", "--jq", "[.relay, .reachable, .warnings]") }
+	before := status()
+
+	// --exec passes the same two flags as variables.
+	suite := serveWith(t, s.IO(""), "--dev", "--echo")
+	s.Must("--relay", suite.URL, "--allow-loopback", "send", "--connect", suite.Echo, "hello", "--wait")
+	suite.stop()
+	if got := status(); got != before {
+		t.Errorf("after the suite: got %s, want %s", got, before)
+	}
+
+	s.Must("maintain")
+	if got := status(); got != before {
+		t.Errorf("after upkeep: got %s, want %s", got, before)
+	}
+}
+
 func TestAdminCommandsFindDevRelay(t *testing.T) {
 	s := clitest.NewStage(t)
 	s.Env["ACE_HOME"] = s.Dir
