@@ -18,7 +18,8 @@ import (
 func TestHomeRelayChecksOnlyOtherDevRelays(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	getenv := func(name string) (string, bool) { return dir, name == "HOME" || name == "XDG_RUNTIME_DIR" }
+	env := map[string]string{"HOME": dir, "XDG_RUNTIME_DIR": dir}
+	getenv := func(name string) (string, bool) { return env[name], env[name] != "" }
 	a, err := app.New(app.Options{Home: filepath.Join(dir, "data"), Process: config.Process{Getenv: getenv}}, app.UI{})
 	apptest.Must(t, err)
 	var requests atomic.Int64
