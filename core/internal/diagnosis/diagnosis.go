@@ -148,7 +148,6 @@ func (x *exam) read(tx *store.Tx) (err error) {
 	}
 	x.entryMissing = missingAt != 0
 
-
 	kept, err := x.Presence.KeptDescriptor(tx, x.now)
 	if err != nil {
 		return err
