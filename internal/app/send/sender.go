@@ -29,6 +29,7 @@ type session interface {
 	Changes(ctx context.Context) <-chan struct{}
 	Endpoint() *core.Endpoint
 	ExplainPolicy(ctx context.Context, err error) error
+	FetchPermit(ctx context.Context, peer string) bool
 	FollowConfig(ctx context.Context)
 	Hold() (release func())
 	Identity() *app.Identity
