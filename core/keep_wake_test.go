@@ -36,3 +36,21 @@ func TestKeepSendsWhatAPullHasMadeDue(t *testing.T) {
 		}
 	})
 }
+
+func TestNewPermitWakesMessageWhileOneRelayIsDown(t *testing.T) {
+	withTwoRelays(t, func(t *testing.T, p twoRelayPair) {
+		p.b.replaceSigningKey()
+		p.b.publish(false)
+		p.network.begin(p.home.url)
+		p.a.sendAndFail(p.b)
+
+		if _, err := p.b.RefreshPermits(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		p.a.pull()
+
+		if accepted, err := p.a.RetryDue(t.Context()); accepted != 1 || err != nil {
+			t.Errorf("%d messages accepted: %v", accepted, err)
+		}
+	})
+}

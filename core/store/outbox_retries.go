@@ -39,12 +39,14 @@ func (r EarlyRetries) PeersFailedWith(code fault.Code) ([]string, error) {
 	return rows(r.tx, scanPeer, "SELECT DISTINCT peer FROM outbox WHERE "+hasFailed+" AND last_error = ?", string(code))
 }
 
-// Advance moves the next attempt of a peer's messages that failed with code forward to at. It
-// reports whether there were any.
+// Advance moves the next attempt of a peer's messages forward to at, if the latest one failed with
+// code, locally or at any of the peer's relays. It reports whether there were any.
 func (r EarlyRetries) Advance(peer string, code fault.Code, at int64) (bool, error) {
-	moved, err := rows(r.tx, scanPeer, "UPDATE outbox INDEXED BY outbox_failed SET next_attempt_at = ?3 WHERE "+hasFailed+
-		" AND peer = ?1 AND last_error = ?2 AND next_attempt_at > ?3 AND next_attempt_at < "+parked+" RETURNING peer",
-		peer, string(code), at)
+	moved, err := rows(r.tx, scanPeer, "UPDATE outbox INDEXED BY outbox_failed SET next_attempt_at = ?3 WHERE "+hasFailed+`
+		AND peer = ?1 AND next_attempt_at > ?3 AND next_attempt_at < `+parked+`
+		AND (last_error = ?2 OR EXISTS (SELECT 1 FROM attempt a, `+relayFailures+`
+			WHERE a.message_id = outbox.message_id AND a.number = outbox.attempts AND value ->> 'code' = ?2))
+		RETURNING peer`, peer, string(code), at)
 	return len(moved) > 0, err
 }
 
