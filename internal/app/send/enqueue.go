@@ -17,6 +17,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/proto/access"
 )
 
 // maxQueuedAtOnce limits the messages that share a commit, because other writers wait for it.
@@ -106,7 +107,7 @@ func (g *group) commit(ctx context.Context, items []*groupItem) {
 	}
 	limited, cancel := g.limit(ctx)
 	defer cancel()
-	for i, q := range s.Endpoint().EnqueueAll(limited, messages) {
+	for i, q := range s.enqueueAcrossKeyChange(limited, messages) {
 		r := items[i].request
 		if errors.Is(q.Err, fault.InvalidArgument) { // another process or line may have been first
 			if out, again, err := s.enqueueAgain(ctx, r); again {
@@ -115,6 +116,31 @@ func (g *group) commit(ctx context.Context, items []*groupItem) {
 		}
 		items[i].Enqueued = core.Enqueued{Outgoing: q.Outgoing, Err: s.peers.ExplainRefusal(ctx, fileError(q.Err))}
 	}
+}
+
+// enqueueAcrossKeyChange queues messages to one peer. A lookup can show the peer's new key before
+// its new permit is fetched. The messages that are refused for that reason get a second try.
+func (s *Sender) enqueueAcrossKeyChange(ctx context.Context, messages []core.OutMessage) []core.Enqueued {
+	results := s.Endpoint().EnqueueAll(ctx, messages)
+	if !slices.ContainsFunc(results, needsNewPermit) {
+		return results
+	}
+	if permitted := s.FetchPermit(ctx, messages[0].To); !permitted {
+		return results
+	}
+
+	for i, result := range results {
+		if needsNewPermit(result) {
+			results[i].Outgoing, results[i].Err = s.Endpoint().Enqueue(ctx, messages[i])
+		}
+	}
+	return results
+}
+
+// needsNewPermit reports whether a message was refused because its peer has a new signing key.
+func needsNewPermit(result core.Enqueued) bool {
+	refusal, ok := errors.AsType[*access.Refusal](result.Err)
+	return ok && refusal.Held == access.PermitVoid && !refusal.PeerKeyEnded
 }
 
 // enqueueAgain reports whether the request ID was used before. It returns the
