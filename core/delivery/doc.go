@@ -35,7 +35,8 @@
 //     round.post in outbox_round.go passes the packets to core/internal/route.
 //
 // outbox_attempt_record.go stores the result. outbox_state.go has the retry schedule and
-// expiry, and outbox_receipt.go settles a message when its receipt arrives.
+// expiry, and outbox_receipt.go settles a message when its receipt arrives. outbox_wake.go
+// makes a message due early when the cause of its failure has ended.
 //
 // # Receiving
 //
