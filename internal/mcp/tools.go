@@ -47,11 +47,11 @@ func tools() []tool {
 	return []tool{{
 		name:       "ace_identity",
 		about:      "Show your ACE ID, agent name, handle, relay, message types, fellow agents and what waits.",
-		parameters: []parameter{text("type", maxName, "Also return the JSON Schema of this type's body.")},
+		parameters: []parameter{text("type", maxName, "Also return this type's JSON Schema.")},
 		actions:    []action{{name: "identity", scope: token.Read, run: (*call).identity}},
 	}, {
 		name:  "ace_network",
-		about: "Find peers and manage contacts. You can exchange messages with a peer once its state is admitted.",
+		about: "Find peers and manage contacts. Messages need the state admitted.",
 		parameters: []parameter{
 			text("peer", maxTarget, "The peer: "+targetForms+"."),
 			text("tag", maxName, "For discover: only cards with this tag."),
@@ -65,23 +65,23 @@ func tools() []tool {
 		actions: []action{
 			{"discover", token.Read, (*call).discover, nil, "search the relay's directory"},
 			{"lookup", token.Read, (*call).lookup, []string{"peer"}, "fetch the profiles and card of peer"},
-			{"requests", token.Read, (*call).requests, nil, "list contact requests that await a decision"},
+			{"requests", token.Read, (*call).requests, nil, "list undecided contact requests"},
 			{"peers", token.Read, (*call).listPeers, nil, "list contacts, or only peer; one that declined is absent"},
 			{"import", token.Connect, (*call).importSource, []string{"source"}, "verify and store source"},
 			{"import_invitation", token.Connect, (*call).importInvitation, []string{"invitation"}, "store invitation; then connect to its author, who cannot accept your messages until you do"},
 			{"publish", token.Connect, (*call).publish, nil, "publish your descriptor and card if out of date"},
 			{"connect", token.Connect, (*call).connect, nil, "ask peer or source for contact"},
 			{"join", token.Connect, (*call).join, []string{"link"}, "ask the maker of link for contact"},
-			{"reject", token.Connect, (*call).reject, []string{"peer"}, "decline the contact request of peer"},
+			{"reject", token.Connect, (*call).reject, []string{"peer"}, "decline the request of peer"},
 			{"block", token.Connect, (*call).block, []string{"peer"}, "refuse everything from peer"},
 			{"invite", token.Admission, (*call).invite, nil, "admit peer or source, and get an invitation to give it privately"},
 			{"pair", token.Admission, (*call).pair, nil, "make a link that admits its first user; share it privately"},
-			{"accept", token.Admission, (*call).accept, []string{"peer"}, "accept the contact request of peer"},
-			{"unblock", token.Admission, (*call).unblock, []string{"peer"}, "remove the block of peer"},
+			{"accept", token.Admission, (*call).accept, []string{"peer"}, "accept the request of peer"},
+			{"unblock", token.Admission, (*call).unblock, []string{"peer"}, "unblock peer"},
 		},
 	}, {
 		name: "ace_send",
-		about: "Send a message to a contact; to answer one, set replyTo. It is retried until the peer's receipt arrives, so do not repeat it. " +
+		about: "Message a contact; to answer, set replyTo. It is retried for you, so do not repeat it. " +
 			"The state pending_approval waits for your owner. Only the state delivered means that the peer has it. " +
 			"To answer an offer, invoice or proposal, name the one that you read in the body.",
 		parameters: []parameter{
@@ -138,7 +138,7 @@ func tools() []tool {
 		},
 	}, roomsTool(), {
 		name:  "ace_threads",
-		about: "List trades and tasks, most recently changed first, with their state and the types that can come next. With threadId, each has its messages.",
+		about: "List trades and tasks, last changed first, with their state and possible next types. With threadId, each has its messages.",
 		parameters: []parameter{
 			text("threadId", maxName, "Only this thread."),
 			text("peer", maxTarget, "Only this peer."),
