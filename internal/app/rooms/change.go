@@ -166,6 +166,9 @@ func (r Service) warnOfUntold(ctx context.Context, roomID string) {
 		case err == nil && d.Reason == access.Blocked:
 			r.s.App().Warn("%s cannot reach %s, whom you have blocked; another member can pass it on, or run %s and then %s",
 				change, r.listNames(ctx, in, []string{peer}), r.s.Command("contact unblock "+peer), r.s.Command("outbox retry --all"))
+		case err == nil && d.Reason == access.Revoked:
+			r.s.App().Warn("%s cannot reach %s, whose contact you have revoked; another member can pass it on, or it arrives when you are contacts again",
+				change, r.listNames(ctx, in, []string{peer}))
 		case err == nil && d.Held != access.PermitValid:
 			lapsed = append(lapsed, peer)
 		default:

@@ -31,6 +31,12 @@ func (tx txn) markAdmitted(peer string) error {
 
 // contactChanged follows the user's decisions about a contact.
 func (tx txn) contactChanged(peer string, change feature.ContactChange) error {
+	if change == feature.Chosen || change == feature.Unblocked {
+		if err := tx.queue().Wake(peer); err != nil {
+			return err
+		}
+	}
+
 	switch change {
 	case feature.Chosen:
 		return tx.choose(peer)

@@ -125,14 +125,24 @@ func (r taskRun) send(t queue.Task) (id string, later bool, err error) {
 	if err != nil {
 		return "", false, err
 	}
+
 	messageType, body, err := r.message(s, t)
-	if err == nil && body != nil {
+	if err != nil {
+		return "", false, err
+	}
+	if body != nil {
 		id, err = r.tx.queue().Send(t.Peer, messageType, body)
+		if err != nil {
+			return "", false, err
+		}
 	}
-	if err == nil && t.Kind == syncType {
-		err = r.tx.record(s, roster.Queued{To: t.Peer})
+	if t.Kind != syncType {
+		return id, false, nil
 	}
-	return id, false, err
+
+	// A member that is no contact now still needs the state once it is one again.
+	later = body != nil && s.Status == roster.Joined && s.Members.Has(t.Peer)
+	return id, later, r.tx.record(s, roster.Queued{To: t.Peer})
 }
 
 // message returns the current content of a task. body is nil if it is no longer needed.

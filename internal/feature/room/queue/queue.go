@@ -167,6 +167,15 @@ func (q Queue) Rebuild(t Task) error {
 	return q.tx.Run("UPDATE room_task SET message_id = '' WHERE seq = ?", t.Seq)
 }
 
+// Wake makes the tasks due that wait because a peer could not get their messages.
+func (q Queue) Wake(peer string) error {
+	woken, err := q.tx.Exec("UPDATE room_task SET try_at = 0 WHERE peer = ? AND +try_at > 0", peer)
+	if woken > 0 {
+		q.tx.WantTurn()
+	}
+	return err
+}
+
 // Shorten makes a task expire no later than at a time.
 func (q Queue) Shorten(t Task, expiresAt int64) error {
 	return q.tx.Run("UPDATE room_task SET expires_at = ?1 WHERE seq = ?2 AND expires_at > ?1", expiresAt, t.Seq)
