@@ -46,6 +46,7 @@ func TestHandlerGetsNoOldOrExpiredMessage(t *testing.T) {
 	listen := append([]string{"listen", "--json", "--once", "--max-age", "1d", "--exec"}, script...)
 
 	out := p.Must(listen...)
+	clitest.ValidateLines(t, p.Stage, "ace listen", out)
 	wantParts(t, out, `"event":"handler_skipped"`, `"reason":"too_old"`, `"reason":"expired"`)
 	wantParts(t, p.Unhandled(), "old", "expired")
 	wantParts(t, p.Must("trace", old), "older than --max-age")

@@ -69,7 +69,8 @@ func (p *person) compareViews(room string) {
 		views = append(views, view{"the page", b.readRoom(id), false})
 		b.stop()
 	}
-	views = append(views, view{"the terminal", p.run("room", "read", room, "--limit", "0").out, false})
+	views = append(views, view{"the terminal", p.run("room", "read", room, "--limit", "0", "--time", "unix").out, false})
+	p.compareTimes(views)
 	after := p.timeline(room)
 	for name, row := range rows {
 		want := unread

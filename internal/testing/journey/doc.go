@@ -8,7 +8,8 @@
 //   - Arrival: each accepted message is shown once to each addressee, or its author is told
 //     that it failed. A reader who lacks a post is told that some may be missing.
 //   - Secrecy: no output shows a word to a member or token that is not entitled to it.
-//   - Agreement: all front ends show one member the same posts and counts.
+//   - Agreement: all front ends show one member the same posts and counts, and date each message
+//     by its writing.
 //   - Agents: an agent reads its mail, or the owner is told. It gets no other agent's mail.
 //   - Advice: each command in a hint exists, and the hints of doctor end its warnings.
 //
