@@ -243,11 +243,8 @@ func (n *Node) DenyWithNote(
 		if err != nil {
 			return err
 		}
-		if e.Reason == ReasonApprovalExpired { // the owner can still decide
-			e.State = store.PendingApproval
-		}
 
-		if note != "" && e.State == store.PendingApproval {
+		if note != "" && awaitsOwner(*e) {
 			review.Note = note
 			if err := tx.SetReview(e.Peer, e.MessageID, review); err != nil {
 				return err
@@ -271,7 +268,7 @@ func (n *Node) DenyWithNote(
 }
 
 // AbandonAsAgent is [Node.Abandon] for a caller that may not decide for the owner. A
-// held message is rejected with [ReasonWithdrawn].
+// held message is rejected with [ReasonWithdrawn], even if its approval is overdue.
 func (n *Node) AbandonAsAgent(ctx context.Context, messageID string, now int64) (entry store.OutboxEntry, err error) {
 	return n.decide(ctx, messageID, func(tx *store.Tx, e *store.OutboxEntry) error {
 		if err := withdrawOrAbandon(tx, e, now); err != nil {
@@ -283,9 +280,8 @@ func (n *Node) AbandonAsAgent(ctx context.Context, messageID string, now int64) 
 
 // withdrawOrAbandon withdraws an entry that awaits approval, or abandons a pending one.
 func withdrawOrAbandon(tx *store.Tx, entry *store.OutboxEntry, now int64) error {
-	if AsOf(*entry, now).State == store.PendingApproval {
-		rejectHeld(entry, ReasonWithdrawn, now)
-		return noteMessage(tx, audit.ApprovalWithdrawn, entry.Peer, entry.MessageID, now)
+	if awaitsOwner(*entry) {
+		return stopHeld(tx, entry, ReasonWithdrawn, audit.ApprovalWithdrawn, now)
 	}
 
 	if abandoned := abandon(entry, now); !abandoned {
@@ -330,14 +326,26 @@ func (n *Node) decide(
 	return decided, err
 }
 
-// deny rejects an entry if it is awaiting approval, and reports whether it did.
+// deny rejects an entry if it awaits the owner's decision, and reports whether it did.
 func deny(tx *store.Tx, entry *store.OutboxEntry, now int64) (denied bool, err error) {
-	if entry.State != store.PendingApproval {
+	if !awaitsOwner(*entry) {
 		return false, nil
 	}
+	return true, stopHeld(tx, entry, ReasonDenied, audit.ApprovalDenied, now)
+}
 
-	rejectHeld(entry, ReasonDenied, now)
-	return true, noteMessage(tx, audit.ApprovalDenied, entry.Peer, entry.MessageID, now)
+// stopHeld permanently rejects an entry that awaits the owner's decision. The caller saves it.
+func stopHeld(tx *store.Tx, entry *store.OutboxEntry, reason string, event audit.Event, now int64) error {
+	// The store's trigger reports only a change of state, and an overdue entry is already rejected.
+	if entry.State == store.Rejected {
+		news := store.News{At: now, Kind: store.NewsDenied, Peer: entry.Peer, MessageID: entry.MessageID, Code: reason}
+		if err := tx.AddNews(news); err != nil {
+			return err
+		}
+	}
+
+	rejectHeld(entry, reason, now)
+	return noteMessage(tx, event, entry.Peer, entry.MessageID, now)
 }
 
 // expireApproval rejects an entry whose approval period has expired.

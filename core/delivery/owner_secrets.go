@@ -38,34 +38,13 @@ func searchMessage(threadID string, body wire.Value, inFile secretSearch) secret
 	})
 }
 
-// secretIn describes the first secret in the strings of a value, or returns "". place is what the
-// description calls the value. It never quotes a member's name, which could itself be a secret.
+// secretIn returns the first result of [secretscan.DescribeAll], or "".
 func secretIn(value wire.Value, place string) string {
-	if text, ok := value.AsString(); ok {
-		return describeSecret(secretscan.First([]byte(text)), place)
+	secrets := secretscan.DescribeAll(value, place)
+	if len(secrets) == 0 {
+		return ""
 	}
-
-	const unnamedPlace = "a string in the body"
-	for _, member := range value.Members() {
-		memberPlace := unnamedPlace
-		switch member.Key {
-		case "message":
-			memberPlace = "the text"
-		case "caption":
-			memberPlace = "the caption"
-		}
-
-		if found := secretIn(member.Value, memberPlace); found != "" {
-			return found
-		}
-	}
-
-	for _, item := range value.Items() {
-		if found := secretIn(item, unnamedPlace); found != "" {
-			return found
-		}
-	}
-	return ""
+	return secrets[0]
 }
 
 // searchFile returns a search of the stored copy of an outgoing file. The search runs at most once.
@@ -88,9 +67,9 @@ func searchFile(ctx context.Context, s *store.Store, f store.File) secretSearch 
 		}
 
 		if member != "" {
-			return describeSecret(found, fmt.Sprintf("%.200q in the archive", member)), nil
+			return found.Describe(fmt.Sprintf("%.200q in the archive", member)), nil
 		}
-		return describeSecret(found, "the file"), nil
+		return found.Describe("the file"), nil
 	})
 }
 
@@ -116,11 +95,4 @@ func (r *blobReader) Read(p []byte) (int, error) {
 	}
 
 	return r.unread.Read(p)
-}
-
-func describeSecret(f secretscan.Finding, place string) string {
-	if f.Kind == "" {
-		return ""
-	}
-	return fmt.Sprintf("%s in line %d of %s", f.Kind, f.Line, place)
 }

@@ -68,3 +68,13 @@ func (s *Session) ReleaseBody(ctx context.Context, body wire.Value) error {
 	}
 	return s.ReleaseSecrets(ctx, "the message", suite.Hex256(text), found)
 }
+
+// ConfirmSecrets asks the prompt of [WithSecretPrompt] whether a corrected text may leave.
+// finding says which secrets it contains.
+func ConfirmSecrets(ctx context.Context, finding string) error {
+	prompt, ok := ctx.Value(secretPromptKey{}).(*secretPrompt)
+	if !ok {
+		return apperr.SetHint(fault.New(fault.NotPermitted, "%s", finding), "the message still waits; leave the secret out")
+	}
+	return prompt.ask(ctx, Question{Warning: finding, Prompt: "Give this to the recipient?"})
+}

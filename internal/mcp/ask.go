@@ -121,8 +121,8 @@ func (c *call) acceptAnswer(q *ask.Question, answer mailbox.Message) (handled bo
 
 // withoutAnswer tells the caller what to do about a question that has no answer.
 func (c *call) withoutAnswer(out core.Outgoing, open bool) string {
-	if !open && send.AwaitsOwner(out) {
-		return "The approval period has expired, but your owner can still approve the question; tell your owner. An answer would arrive in ace_inbox."
+	if !open && send.IsOverdue(out, c.session.Now()) {
+		return "The approval is overdue, but your owner can still approve the question; tell your owner. An answer would arrive in ace_inbox."
 	}
 	if !open {
 		return "The question is " + out.State + ", so do not wait for an answer."

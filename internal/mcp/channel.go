@@ -16,6 +16,7 @@ import (
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/news"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/view"
 )
 
@@ -148,7 +149,12 @@ func (ch *channel) notices(ctx context.Context, n *news.Update) (list []notice) 
 				continue
 			}
 			id, state := out.MessageID, stateAfter(e, out)
-			list = append(list, newNotice("outgoing", "Your message %s is now %s. See ace_outbox.", id, state).with("message_id", id).with("state", state).withPost(out.PostID))
+			outcome := newNotice("outgoing", "Your message %s is now %s. See ace_outbox.", id, state)
+			if e.Kind == store.NewsDenied && send.IsOverdue(out, ch.server.session.Now()) {
+				outcome = newNotice("outgoing",
+					"The approval of your message %s is overdue. Your owner can still approve it. See ace_outbox.", id)
+			}
+			list = append(list, outcome.with("message_id", id).with("state", state).withPost(out.PostID))
 		}
 	}
 	switch count := len(received); {

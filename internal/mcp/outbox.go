@@ -6,9 +6,11 @@ import (
 	"slices"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/room"
 )
@@ -32,6 +34,7 @@ func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
 	}, o.To)
 	describeCopies(entry, o)
 	c.describeCause(ctx, entry, o)
+	c.describeHold(entry, o)
 	describeMentions(entry, c.sender.Mentions(ctx, o))
 	review, _ := c.sender.Review(ctx, o) // the action may have taken effect
 	if o.ValidUntil != 0 {
@@ -47,6 +50,22 @@ func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
 		entry["ownerReason"] = review.Note
 	}
 	return entry
+}
+
+// describeHold adds what the state does not say about a message that the owner has not decided.
+func (c *call) describeHold(entry object, o core.Outgoing) {
+	if secrets := send.HeldSecrets(o); len(secrets) > 0 {
+		entry["secrets"] = secrets
+	}
+
+	switch {
+	case send.IsOverdue(o, c.session.Now()):
+		entry["approvalOverdue"] = true
+		entry["advice"] = "the approval is overdue, but your owner can still approve this message; " +
+			"do not queue it again, and withdraw it with the action abandon if it is out of date"
+	case o.Reason == delivery.ReasonApprovalExpired:
+		entry["advice"] = view.LifetimeEnded
+	}
 }
 
 // describeCause adds why a message has not arrived. A confined token gets only the codes, because

@@ -91,6 +91,14 @@ func reviewedDoc(ctx context.Context, s *app.Session, msg mailbox.Message, now t
 		return nil, err
 	}
 	review, err := send.New(s).Review(ctx, out)
+	if err != nil {
+		return nil, err
+	}
+	facts, err := send.New(s).HoldFacts(ctx, out)
+	if err != nil {
+		return nil, err
+	}
+
 	doc := messageDoc(msg, now)
 	if review.Sender != "" && review.Sender != policy.Owner {
 		name, _ := s.Agents().AuthorOf(ctx, msg.MessageID) // the sentence is true without it
@@ -99,14 +107,27 @@ func reviewedDoc(ctx context.Context, s *app.Session, msg mailbox.Message, now t
 	if out.State == core.StatePendingApproval && out.Reason == delivery.ReasonOverBudget {
 		doc.Text(theme.Warn, "! Agents and handlers have used up the policy's budget.")
 	}
-	if out.Reason == delivery.ReasonApprovalExpired {
-		doc.Text(theme.Warn, "! The approval period has expired, but you can still approve or deny this.")
-	}
-	if send.AwaitsOwner(out) && out.Secret != "" {
-		doc.Text(theme.Warn, "! There is "+out.Secret+".")
-	}
+	addHoldFacts(doc, facts)
+
 	original, _ := send.HeldText(msg.Type, review.Original)
-	return doc.Field("Your reason", theme.Content, review.Note).Field("Before edit", theme.Content, original), err
+	return doc.Field("Your reason", theme.Content, review.Note).Field("Before edit", theme.Content, original), nil
+}
+
+// addHoldFacts adds what the owner should know before deciding.
+func addHoldFacts(doc *draw.Doc, facts send.HoldFacts) {
+	for _, secret := range facts.Secrets {
+		doc.Text(theme.Warn, "! It contains "+secret+".")
+	}
+	for _, warning := range facts.Warnings() {
+		doc.Text(theme.Warn, "! "+sentence(warning))
+	}
+
+	if answer := facts.Answer; answer != nil {
+		doc.Field("Answered by", theme.Content, answer.AuthorName()+": "+summary(*answer))
+	}
+	for _, newer := range facts.Newer {
+		doc.Field("Since then", theme.Content, newer.AuthorName()+": "+summary(newer))
+	}
 }
 
 // addEarlier adds the messages before msg in its conversation, newest first, so that
@@ -134,9 +155,9 @@ func addEarlier(ctx context.Context, s *app.Session, doc *draw.Doc, msg mailbox.
 
 func isHeld(msg mailbox.Message) bool { return msg.State == core.StatePendingApproval }
 
-// awaitsOwner is [send.AwaitsOwner] for a message of the mailbox.
+// awaitsOwner reports whether the owner can approve a message.
 func awaitsOwner(msg mailbox.Message) bool {
-	return isHeld(msg) || msg.Reason == delivery.ReasonApprovalExpired
+	return isHeld(msg) || msg.ApprovalOverdue
 }
 
 // decisionActions returns what the owner can do with a held message.
@@ -265,7 +286,7 @@ func (m *model) editHeld(msg mailbox.Message) {
 			}
 			op := m.decideAll(list, "outbox approve --text …", "Approved.",
 				func(s *send.Sender, ctx context.Context, out core.Outgoing) (core.Outgoing, error) {
-					return s.ApproveText(ctx, out, values[0])
+					return s.ApproveText(app.WithSecretPrompt(ctx, m.askQuestion), out, values[0])
 				})
 			op.form = f
 			m.perform(op)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
@@ -86,6 +87,9 @@ func describeEvent(e core.TraceEvent, now time.Time) (theme.Role, string) {
 	}
 	if e.Event == core.TraceHeld {
 		text = "held for approval"
+	}
+	if e.Event == delivery.ReasonApprovalExpired {
+		text = "approval overdue"
 	}
 	switch failure := cmp.Or(e.RemoteCode, e.Code, e.Reason); {
 	case failure != "":

@@ -122,6 +122,8 @@ func stateNote(msg mailbox.Message) string {
 		return "It was too old for the handler."
 	case msg.HandlerError != "":
 		return "The handler failed: " + msg.HandlerError
+	case msg.ApprovalOverdue: // the label says so
+		return ""
 	case msg.State == core.StateRejected && msg.Type == file.ID && msg.RemoteCode != "":
 		return explain(send.Outcome(core.Outgoing{State: msg.State, RemoteCode: msg.RemoteCode}))
 	case msg.State == core.StateRejected && msg.RemoteCode != "":

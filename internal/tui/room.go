@@ -128,6 +128,9 @@ func finishRoomPage(ctx context.Context, s *app.Session, p page, roomID string) 
 // messageState is stateLabel, or the number of receipts for a post that lacks some.
 func messageState(msg mailbox.Message) draw.Line {
 	n := msg.Delivered()
+	if n == 0 && msg.ApprovalOverdue {
+		return draw.Text(theme.Warn, "! approval overdue")
+	}
 	if n == 0 || n == len(msg.Copies) {
 		return stateLabel(msg.State)
 	}

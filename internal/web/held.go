@@ -58,11 +58,21 @@ func recipients(out core.Outgoing) (list []core.Outgoing) {
 // heldID names a held message. That of a post does not change with its recipients.
 func heldID(out core.Outgoing) string { return cmp.Or(out.PostID, out.MessageID) }
 
-// heldDigest identifies what an approval sends, and to whom.
-func heldDigest(out core.Outgoing) string {
+// heldDigest identifies what an approval sends, to whom, and after which messages. In a room, only
+// another answer changes it, because a busy room would otherwise prevent every approval.
+func heldDigest(out core.Outgoing, hold send.HoldFacts) string {
 	values := []string{out.Type, out.ThreadID, string(out.Body.Canonical())}
 	for _, c := range recipients(out) {
 		values = append(values, c.To)
+	}
+
+	if hold.Answer != nil {
+		values = append(values, hold.Answer.MessageID)
+	}
+	if out.PostID == "" {
+		for _, newer := range hold.Newer {
+			values = append(values, newer.MessageID)
+		}
 	}
 	return digest(values...)
 }
@@ -90,15 +100,24 @@ func (r *request) heldCard(out core.Outgoing, c *correction) (b fragment, err er
 	if err != nil {
 		return b, err
 	}
-	facts, err := r.heldFacts(out, m)
+	hold, err := send.New(r.s).HoldFacts(r.Context(), out)
+	if err != nil {
+		return b, err
+	}
+	facts, err := r.heldFacts(out, m, hold)
 	if err != nil {
 		return b, err
 	}
 	b.add(`<h2>To {}{}</h2><dl>{}</dl><div class="own">{}</div>`, when(m.IsPost(), "the room "), name(m.RecipientName()), facts, r.heldContent(m))
-	if out.Reason == delivery.ReasonApprovalExpired {
-		b.warn("the approval period has expired, but you can still approve or deny this")
+	for _, warning := range hold.Warnings() {
+		b.warn(warning)
 	}
-	path, shown := signin.HeldPath+m.MessageID, build(`<input type="hidden" name="shown" value="{}">{}`, heldDigest(out), formID())
+	if hold.LifetimeEnded {
+		b.add(`{}`, r.unsentText())
+		return b, nil
+	}
+
+	path, shown := signin.HeldPath+m.MessageID, build(`<input type="hidden" name="shown" value="{}">{}`, heldDigest(out, hold), formID())
 	if c == nil || !c.open {
 		b.add(`<form method="post" action="{}" class="actions unchanged">{}<button class="primary">Approve</button></form>`, r.url(path+"/approve"), shown)
 	}
@@ -124,8 +143,9 @@ func (r *request) heldCard(out core.Outgoing, c *correction) (b fragment, err er
 	return b, nil
 }
 
-// heldFacts lists the recipients, the author, the reason for the hold and what the message answers.
-func (r *request) heldFacts(out core.Outgoing, m mailbox.Message) (b fragment, err error) {
+// heldFacts lists the recipients, the author, the reason for the hold, what the message answers
+// and what has been written since.
+func (r *request) heldFacts(out core.Outgoing, m mailbox.Message, hold send.HoldFacts) (b fragment, err error) {
 	ctx, sender := r.Context(), send.New(r.s)
 	var to fragment
 	held := recipients(out)
@@ -145,14 +165,24 @@ func (r *request) heldFacts(out core.Outgoing, m mailbox.Message) (b fragment, e
 		return b, err
 	}
 	b.field("Author", build(`{}, {}`, writer(review.Sender, m), r.time(m.At)))
-	b.field("Reason", holdReason(held))
+	b.field("Reason", holdReason(held, hold.Secrets))
 	if !m.IsPost() && !m.Peer.Own { // the thread between own agents only repeats the recipient
 		b.field("Thread", quote(m.ThreadID))
 	}
 	if terms, ok, err := sender.AnsweredTerms(ctx, out); ok && err == nil { // the approval reports a thread that has moved on
 		b.field("Answers", quote(terms.String()))
-	} else if first, ok := r.answered(m); ok {
-		b.field("Answers", build(`{}: {}`, author(first), preview(first)))
+	} else if hold.Question != nil {
+		b.field("Answers", build(`{}: {}`, author(*hold.Question), preview(*hold.Question)))
+	}
+
+	excerpt := func(other mailbox.Message) fragment {
+		return build(`{}, {}: {}`, author(other), r.time(other.WrittenAt), preview(other))
+	}
+	if hold.Answer != nil {
+		b.field("Answered by", excerpt(*hold.Answer))
+	}
+	for _, newer := range hold.Newer {
+		b.field("Since then", excerpt(newer))
 	}
 	b.field("Context", build(`<a href="{}">Read the conversation</a>`, r.transcriptURL(m.Key())))
 	return b, nil
@@ -172,13 +202,14 @@ func writer(sender policy.Sender, m mailbox.Message) fragment {
 	return build(`your {}`, sender)
 }
 
-// holdReason returns the most serious reason for which one of the copies is held.
-func holdReason(copies []core.Outgoing) string {
+// holdReason returns the most serious reason to review the held copies.
+func holdReason(copies []core.Outgoing, secrets []string) string {
+	if len(secrets) > 0 {
+		return "there is " + send.ListSecrets(secrets)
+	}
+
 	reason := "your policy asks for approval"
 	for _, c := range copies {
-		if c.Secret != "" {
-			return "there is " + c.Secret
-		}
 		if c.Reason == delivery.ReasonOverBudget {
 			reason = view.Cause(c.Reason)
 		}
@@ -188,12 +219,17 @@ func holdReason(copies []core.Outgoing) string {
 
 func (r *request) approve() error {
 	out, err := r.heldMessage()
-	if err == nil {
-		err = r.checkShown(heldDigest(out))
-	}
 	if err != nil {
 		return err
 	}
+	hold, err := send.New(r.s).HoldFacts(r.Context(), out)
+	if err != nil {
+		return err
+	}
+	if err := r.checkShown(heldDigest(out, hold)); err != nil {
+		return err
+	}
+
 	if out, err = send.New(r.s).Approve(r.Context(), out); err != nil {
 		return err
 	}
@@ -206,12 +242,18 @@ func (r *request) correct() error {
 	if err != nil {
 		return err
 	}
+	hold, err := send.New(r.s).HoldFacts(r.Context(), out)
+	if err != nil {
+		return err
+	}
+
 	editAgain := func(status int, failure string) error { return r.renderHeld(out, status, correction{true, failure}) }
 	switch {
 	case r.onlyEdits():
 		return editAgain(http.StatusOK, "")
-	case r.checkShown(heldDigest(out)) != nil:
-		return editAgain(http.StatusConflict, "The message has changed since the page was loaded. Read it and its recipients again.")
+	case r.checkShown(heldDigest(out, hold)) != nil:
+		return editAgain(http.StatusConflict,
+			"The message or its conversation has changed since the page was loaded. Read it and its recipients again.")
 	case strings.TrimSpace(r.text("text")) == "":
 		return editAgain(http.StatusUnprocessableEntity, "The text is empty. To drop the message, deny it.")
 	}

@@ -66,3 +66,9 @@ func openHolds(tx *store.Tx, now int64) (open []store.OutboxEntry, err error) {
 	}
 	return open, nil
 }
+
+// isApprovalOverdue reports whether an entry is past its approval period and can still be approved.
+func isApprovalOverdue(e store.OutboxEntry, now int64) bool {
+	periodHasPassed := delivery.AsOf(e, now).Reason == delivery.ReasonApprovalExpired
+	return periodHasPassed && delivery.CheckApprovable(e, now) == nil
+}

@@ -189,6 +189,7 @@ func (b *Mailbox) readOutgoing(tx *store.Tx, m *Message, row store.Mail) error {
 	m.ThreadID, m.RemoteCode, m.LastError, m.Reason = entry.ThreadID, entry.RemoteCode, entry.LastError, entry.Reason
 	m.WrittenAt = entry.TimeOfWriting()
 	m.ValidUntil = entry.ValidUntil
+	m.ApprovalOverdue = isApprovalOverdue(entry, b.now())
 	content, malformed := wire.Parse(entry.Content, wire.MaxJSONDepth)
 	m.Body, _ = content.Get("body")
 	m.Damaged = entry.Damaged != nil || malformed != nil

@@ -96,6 +96,7 @@ func (b *Mailbox) readDelivery(tx *store.Tx, m *Message) error {
 
 	least := delivery.PostProgress(copies)
 	lead := copies[least]
+	m.ApprovalOverdue = isApprovalOverdue(lead, now)
 	if cause := b.explain(tx, lead); cause != "" {
 		m.Cause = m.Copies[least].To.Name() + ": " + cause
 	}

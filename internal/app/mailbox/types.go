@@ -90,6 +90,7 @@ type Message struct {
 	SettledAt                     int64
 	RemoteCode, LastError, Reason string
 	Cause                         string // why it has not arrived, as a lower-case clause, or ""; untrusted
+	ApprovalOverdue               bool   // State is rejected, but the owner can still approve the message
 	Copies                        []Copy // of a post; State is that of the copy that has come least far
 
 	toAgent string // the recipient of a message between own agents

@@ -81,6 +81,7 @@ func (a Audience) rule() rule {
 }
 
 // wakesNobody reports whether news is about a trashed or expired message, or one that its agent withdrew.
+// The news that an approval is overdue wakes nobody once the message has been decided.
 func wakesNobody(tx *store.Tx, n store.News, now int64) (bool, error) {
 	if n.Kind == store.NewsReceived {
 		m := agents.Mail{Peer: n.Peer, MessageID: n.MessageID}
@@ -89,6 +90,15 @@ func wakesNobody(tx *store.Tx, n store.News, now int64) (bool, error) {
 			return expired, err
 		}
 		return agents.IsTrashed(tx.ForFeature(), m)
+	}
+	if isOverdueHold(n) {
+		// A watcher has no keys, so it cannot read the whole entry.
+		var reason string
+		_, err := tx.ForFeature().Row("SELECT reason FROM outbox WHERE message_id = ?", []any{n.MessageID}, &reason)
+		if err != nil {
+			return false, err
+		}
+		return reason != delivery.ReasonApprovalExpired, nil
 	}
 	return n.Kind == store.NewsDenied && n.Code == delivery.ReasonWithdrawn, nil
 }

@@ -20,6 +20,11 @@ const (
 
 func shortID(messageID string) string { return messageID[:min(len(messageID), view.MessageIDShown)] }
 
+// isOverdueHold reports whether news says that an approval period has passed without a decision.
+func isOverdueHold(n store.News) bool {
+	return n.Kind == store.NewsDenied && n.Code == delivery.ReasonApprovalExpired
+}
+
 // overdueHolds returns the news that the holds whose time is up will cause.
 func overdueHolds(tx *store.Tx, now int64) (news []store.News, err error) {
 	held, err := tx.OutboxHeld(now)
@@ -70,7 +75,7 @@ func (s *Reader) DescribeHolds(ctx context.Context) (lines []string, err error) 
 			}
 			state := "waits"
 			if now >= e.HeldUntil {
-				state = "expired, but you can still approve or deny it"
+				state = "is overdue, but you can still approve or deny it"
 			}
 			lines = append(lines, termtext.Line(fmt.Sprintf("%s to %s %s: %s", id, cmp.Or(name, view.ShortID(e.Peer)), state, ace("outbox show "+id))))
 		}

@@ -195,7 +195,7 @@ func ownerLine(identity string, news []store.News) string {
 		}
 	}
 	add(held, "Message %s waits for your approval.", "%d messages wait for your approval.")
-	add(expired, "Message %s was not approved in time.", "%d messages were not approved in time.")
+	add(expired, "The approval of message %s is overdue.", "The approval of %d messages is overdue.")
 	if len(sentences) > 0 {
 		sentences = append(sentences, "See ace status.")
 	}

@@ -30,12 +30,13 @@ const (
 // Summary counts the news for an agent. Clients present it with the user's authority, so
 // it has nothing that a peer chose: no text, name, type, thread or ID of the peer's.
 type Summary struct {
-	Messages int `json:"messages"` // received and still unhandled
-	Requests int `json:"requests"` // contact requests that await a decision
-	Approved int `json:"approved"` // held messages that the owner approved
-	Denied   int `json:"denied"`   // held messages that the owner denied, or did not decide in time
-	Failed   int `json:"failed"`   // outgoing messages that were rejected, expired or abandoned
-	Contacts int `json:"contacts"` // answers to this identity's requests, and contacts that ended
+	Messages int `json:"messages"`          // received and still unhandled
+	Requests int `json:"requests"`          // contact requests that await a decision
+	Approved int `json:"approved"`          // held messages that the owner approved
+	Denied   int `json:"denied"`            // held messages that the owner denied, or did not decide in time
+	Overdue  int `json:"overdue,omitempty"` // those of Denied that the owner has not decided
+	Failed   int `json:"failed"`            // outgoing messages that were rejected, expired or abandoned
+	Contacts int `json:"contacts"`          // answers to this identity's requests, and contacts that ended
 	// MessageIDs names the newest of the approved, denied and failed messages.
 	MessageIDs []string `json:"message_ids"`
 
@@ -66,6 +67,9 @@ func summarize(notice *Update) Summary {
 			count = &n.Approved
 		case e.Kind == store.NewsDenied:
 			count = &n.Denied
+			if isOverdueHold(e) {
+				n.Overdue++
+			}
 		}
 		*count++
 		post := notice.posts[e.MessageID]
@@ -89,7 +93,8 @@ func (n Summary) String() string {
 	add(&sentences, n.Messages, "new message", "; read with ace_inbox.")
 	add(&sentences, n.Requests, "new contact request", "; list with the action requests of ace_network.")
 	add(&outcomes, n.Approved, "held message", " approved")
-	add(&outcomes, n.Denied, "held message", " denied")
+	add(&outcomes, n.Denied-n.Overdue, "held message", " denied")
+	add(&outcomes, n.Overdue, "held message", " overdue for approval")
 	add(&outcomes, n.Failed, "outgoing message", " failed")
 	if len(outcomes) > 0 {
 		sentence := strings.Join(outcomes, ", ") + "."
@@ -102,6 +107,9 @@ func (n Summary) String() string {
 				sentences = append(sentences, fmt.Sprintf("Message %s is post %s.", shortID(id), shortID(post)))
 			}
 		}
+	}
+	if n.Overdue > 0 {
+		sentences = append(sentences, "Your owner can still approve an overdue message, unless its lifetime has ended.")
 	}
 	if n.Confined {
 		add(&sentences, n.Contacts, "contact", " ended.")

@@ -16,7 +16,9 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/room"
+	"github.com/ace-toolkit/ace/internal/text/secretscan"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
@@ -57,7 +59,8 @@ func CheckEditable(out core.Outgoing) error {
 	return nil
 }
 
-// ApproveText is [Sender.Approve] with another text; see [HeldText].
+// ApproveText is [Sender.Approve] with another text; see [HeldText]. A text that contains
+// a secret needs a confirmation; see [app.ConfirmSecrets].
 func (s *Sender) ApproveText(ctx context.Context, out core.Outgoing, text string) (core.Outgoing, error) {
 	if err := CheckEditable(out); err != nil {
 		return out, err
@@ -65,7 +68,15 @@ func (s *Sender) ApproveText(ctx context.Context, out core.Outgoing, text string
 	if _, err := TextBody(text); err != nil {
 		return out, err
 	}
-	return s.approve(ctx, out, out.Body.With("message", wire.NewString(text)))
+
+	body := out.Body.With("message", wire.NewString(text))
+	if secrets := secretscan.DescribeAll(body, "the body"); len(secrets) > 0 {
+		finding := "the corrected message contains " + ListSecrets(limitSecrets(secrets))
+		if err := app.ConfirmSecrets(ctx, finding); err != nil {
+			return out, err
+		}
+	}
+	return s.approve(ctx, out, body)
 }
 
 func (s *Sender) approve(ctx context.Context, out core.Outgoing, edited wire.Value) (core.Outgoing, error) {
@@ -156,6 +167,9 @@ func (s *Sender) Outcome(ctx context.Context, out core.Outgoing) error {
 	err := Outcome(out)
 	if err != nil {
 		s.SetOutcome(out.MessageID)
+		if out.Reason == delivery.ReasonApprovalExpired && !IsOverdue(out, s.Now()) {
+			return apperr.SetHint(err, "%s; send it again if it still matters", view.LifetimeEnded)
+		}
 		if review, failed := s.Review(ctx, out); failed == nil && review.Note != "" {
 			return apperr.SetHint(err, "the owner's reason: %s", termtext.Line(review.Note))
 		}
@@ -172,7 +186,7 @@ func decisionError(err error, out core.Outgoing) error {
 	switch {
 	case errors.Is(err, commerce.BadReference), errors.Is(err, task.StaleVersion):
 		return apperr.SetHint(err, "the thread has changed since you wrote this; run ace outbox deny %s, then send it again", out.MessageID)
-	case out.State == core.StatePendingApproval:
+	case AwaitsOwner(out):
 		return err
 	}
 	return apperr.SetHint(err, "it is %s: ace outbox show %s", out.State, out.MessageID)

@@ -22,7 +22,7 @@ func Outcome(out core.Outgoing) error {
 		if out.Reason != "" {
 			hint := "send it again to request a new approval"
 			if out.Reason == delivery.ReasonApprovalExpired {
-				hint = "the owner can still approve it while ace status lists it, so do not queue it again"
+				hint = "the approval is overdue; the owner can still approve it while ace status lists it, so do not queue it again"
 			}
 			return apperr.SetHint(fault.New(fault.NotPermitted, "the message never left this machine: %s", out.Reason), "%s", hint)
 		}

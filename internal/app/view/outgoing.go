@@ -75,7 +75,8 @@ func (r OutgoingResult) Render(p *Page) {
 	case r.State == core.StateDelivered && r.Attempts > 0: // a message to an own agent has no attempt and no receipt
 		p.Line("delivered %s to %s (receipt verified)", id, to)
 	case r.State == core.StateRejected && r.Reason != nil:
-		p.Line("rejected %s to %s: %s; it never left this machine", id, to, Cause(*r.Reason))
+		p.Line("%s %s to %s: %s; it never left this machine", r.ShownState(p), id, to, Cause(*r.Reason))
+		r.explainOverdue(p, id)
 	case r.State == core.StateRejected:
 		p.Line("rejected %s by %s: %s", id, to, r.WhyInWords())
 	default:
@@ -90,7 +91,7 @@ func (r OutgoingResult) Render(p *Page) {
 		}
 		p.staysHeld(id)
 		if r.ApprovalEnds != nil {
-			p.Line("the approval request expires %s", p.At(*r.ApprovalEnds))
+			p.Line("the approval is due %s", p.At(*r.ApprovalEnds))
 		}
 	case core.StateQueued, core.StateRelayed:
 		if r.Reason != nil {

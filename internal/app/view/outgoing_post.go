@@ -72,6 +72,9 @@ func (f PostFields) ByState(p *Page, show func(state, members string)) {
 	var states []string
 	names := map[string][]string{}
 	for _, m := range f.Members {
+		if OrDash(m.Reason) == delivery.ReasonApprovalExpired {
+			m.State = p.Label(m.State, "undecided")
+		}
 		if !slices.Contains(states, m.State) {
 			states = append(states, m.State)
 		}
@@ -120,12 +123,13 @@ func (r OutgoingResult) Addressee(p *Page) string {
 // renderPost writes the state of a post and of its copies.
 func (r OutgoingResult) renderPost(p *Page) {
 	id := p.PostOrMessageID(r.PostID, r.MessageID)
-	p.Line("%s %s to %s", r.State, id, r.Audience())
+	p.Line("%s %s to %s", r.ShownState(p), id, r.Audience())
 	r.ByState(p, func(state, members string) { p.Line("  %s: %s", state, members) })
 	for _, line := range r.Mentions.Lines() {
 		p.Line("%s", line)
 	}
 	if r.State != core.StatePendingApproval {
+		r.explainOverdue(p, id)
 		return
 	}
 	if r.Secret != "" {

@@ -60,7 +60,7 @@ func TestAHoldAndItsExpiryAreAnnouncedOnceWithoutAListener(t *testing.T) {
 	}
 	expect("waits")
 	p.Ahead.Store(600)
-	want += "alice: Message " + id + " was not approved in time. See ace status.\n"
+	want += "alice: The approval of message " + id + " is overdue. See ace status.\n"
 	expect("expired")
 	p.Ahead.Store(0)
 
@@ -71,7 +71,7 @@ func TestAHoldAndItsExpiryAreAnnouncedOnceWithoutAListener(t *testing.T) {
 	p.Ahead.Store(60)
 	p.Must("--as", "alice", "outbox", "list")
 	p.Must("--as", "alice", "maintain")
-	want += "alice: Message " + id + " waits for your approval. See ace status.\nalice: Message " + id + " was not approved in time. See ace status.\n"
+	want += "alice: Message " + id + " waits for your approval. See ace status.\nalice: The approval of message " + id + " is overdue. See ace status.\n"
 	expect("expired")
 	p.Must("--as", "alice", "outbox", "approve", id, "--text", "the late answer")
 	if got := p.Must("--as", "alice", "wait", "news", "--jq", ".approved"); got != "1" {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
-	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
@@ -61,6 +60,10 @@ const outboxLong = `List outgoing messages, oldest first. Each is in one of thes
   expired           retries ended without a receipt; it may still have arrived
   abandoned         you stopped the retries; it may still have arrived
 
+A held message that you have not decided in time has the state rejected and the
+reason approval_expired. While you can still approve it, a terminal shows it as
+overdue.
+
 The last column says why a message is delayed or was rejected. Messages to one
 recipient get their first attempts in the order in which you queued them.
 
@@ -79,7 +82,7 @@ func (r outgoingList) Render(p *view.Page) {
 	for _, o := range r {
 		id, to := p.PostOrMessageID(o.PostID, o.MessageID), p.Peer(o.To, o.PeerName)
 		if p.TTY {
-			p.Row(id, to, o.State, typeName(p, o.Type), p.Time(o.QueuedAt), outgoingNote(p, o))
+			p.Row(id, to, o.ShownState(p), typeName(p, o.Type), p.Time(o.QueuedAt), outgoingNote(p, o))
 			continue
 		}
 		p.Row(id, to, o.State, typeName(p, o.Type), fmt.Sprint(o.Attempts), p.Time(o.QueuedAt), p.TimeOr(o.NextAttemptAt), termtext.Line(o.Why()))
@@ -138,10 +141,7 @@ type outgoingDetail struct {
 	Sender       string          `json:"sender,omitempty"`        // owner, agent or handler
 	OriginalBody json.RawMessage `json:"original_body,omitempty"` // before the owner edited it
 	OwnerReason  string          `json:"owner_reason,omitempty"`  // for denying it
-	// Answers is the received message that this one answers, while the owner can decide.
-	Answers *view.MessageResult `json:"answers,omitempty"`
-
-	answersText string
+	holdDetail
 }
 
 func (r outgoingDetail) Render(p *view.Page) {
@@ -154,7 +154,7 @@ func (r outgoingDetail) Render(p *view.Page) {
 	if r.ThreadID != nil && len(r.Members) == 0 {
 		p.Row("thread", termtext.Line(*r.ThreadID))
 	}
-	p.Row("state", r.State)
+	p.Row("state", r.ShownState(p))
 	switch {
 	case len(r.Members) > 0:
 		r.ByState(p, func(state, members string) { p.Row("members "+state, members) })
@@ -172,7 +172,10 @@ func (r outgoingDetail) Render(p *view.Page) {
 	if r.Advice != "" {
 		p.Row("next", r.Advice)
 	}
-	if r.Secret != "" {
+	for _, secret := range r.Secrets {
+		p.Row("secret", secret)
+	}
+	if r.Secret != "" && len(r.Secrets) == 0 { // the message is decided
 		p.Row("secret", r.Secret)
 	}
 	if r.OwnerReason != "" {
@@ -205,10 +208,7 @@ func (r outgoingDetail) Render(p *view.Page) {
 	if r.LastError != nil {
 		p.Row("last error", p.Label(termtext.Line(*r.LastError), view.Cause(*r.LastError)))
 	}
-	if r.Answers != nil {
-		p.Row("answers", r.Answers.MessageID)
-		p.Row("the peer wrote", termtext.Line(r.answersText))
-	}
+	r.renderFacts(p)
 	if r.Damaged {
 		p.Row("body", view.Damaged)
 		return
@@ -217,28 +217,6 @@ func (r outgoingDetail) Render(p *view.Page) {
 	if r.OriginalBody != nil {
 		p.Row("before your edit", string(termtext.JSON(r.OriginalBody)))
 	}
-}
-
-// answeredBy returns the received message that a held one answers. In a thread whose ID names
-// none, that is the peer's newest message before it.
-func answeredBy(ctx context.Context, s *app.Session, out core.Outgoing) (asked mailbox.Message, ok bool) {
-	if !send.AwaitsOwner(out) {
-		return asked, false
-	}
-	filter := mailbox.Filter{Folder: mailbox.All, Peer: out.To, Received: true}
-	if out.InReplyTo != "" {
-		asked, err := s.Mailbox().Find(ctx, out.InReplyTo, filter)
-		return asked, err == nil && !asked.Damaged // the owner may have deleted it
-	}
-	if out.ThreadID == "" || room.IsWhole(out) {
-		return asked, false
-	}
-	filter.Thread, filter.Before = out.ThreadID, out.HeldAt+1
-	_ = s.Mailbox().Search(ctx, mailbox.Query{Filter: filter, Limit: 1}, func(m mailbox.Message) error { // the held message is shown without it
-		asked, ok = m, !m.Damaged
-		return nil
-	})
-	return asked, ok
 }
 
 func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error {
@@ -266,9 +244,13 @@ func runOutboxShow(ctx context.Context, a *command.Invocation, id string) error 
 	if review.Edited() {
 		result.OriginalBody = review.Original.Canonical()
 	}
-	if asked, ok := answeredBy(ctx, s, entry); ok {
-		result.Answers, result.answersText = new(view.NewReceivedResult(asked)), asked.Text()
+
+	facts, err := send.New(s).HoldFacts(ctx, entry)
+	if err != nil {
+		return err
 	}
+	result.holdDetail = newHoldDetail(facts)
+
 	for _, c := range custodians {
 		result.Custody = append(result.Custody, view.NewCustodianResult(c))
 	}

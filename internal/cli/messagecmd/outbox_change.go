@@ -52,8 +52,8 @@ func newOutboxAbandonCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Stop retrying messages",
 		Long: `Stop retrying messages permanently. A message that a relay has already accepted
 may still arrive; if its receipt comes, it is marked as delivered. The message's
-thread is no longer busy. A message that is waiting for approval is denied.
-The copy of an expired file is deleted.`,
+thread is no longer busy. A message that is waiting for approval is denied,
+even if the approval is overdue. The copy of an expired file is deleted.`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, -1, []any{view.OutgoingResult{}, abandonPlan{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
@@ -75,7 +75,7 @@ func newAbandonPlan(out core.Outgoing) abandonPlan {
 	switch {
 	case isFinal(out):
 		plan.Action = "none"
-	case out.State == core.StatePendingApproval:
+	case send.AwaitsOwner(out):
 		plan.Action = "deny"
 	}
 	return plan
@@ -197,12 +197,12 @@ func isFinal(out core.Outgoing) bool {
 	if out.State == core.StateExpired {
 		return out.Type != file.ID && !out.Restored
 	}
-	return out.SettledAt != 0
+	return out.SettledAt != 0 && !send.AwaitsOwner(out)
 }
 
 // abandonRisk says whether an abandoned message could still arrive.
 func abandonRisk(out core.Outgoing) string {
-	if out.State == core.StatePendingApproval {
+	if send.AwaitsOwner(out) {
 		return "it is waiting for your approval"
 	}
 	if room.IsWhole(out) {

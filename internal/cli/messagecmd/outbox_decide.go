@@ -31,11 +31,14 @@ relay them. Each is queued after the other messages to its recipient, and must
 fit the current state of its thread. The first 8 characters of a message ID are
 enough.
 
-For a message that agrees to an offer, an invoice or a proposal, the command
-shows those terms, and asks on a terminal.
+The command warns if a message is old or overdue, if the conversation has newer
+messages, or if its question is already answered. It names every secret in the
+text, and shows the terms of an offer, an invoice or a proposal that the message
+agrees to. On a terminal, it then asks you to confirm.
 
 --text and --edit change the text of one message before it goes out. The audit
-log records the change, and ace outbox show keeps the original.`,
+log records the change, and ace outbox show keeps the original. The new text is
+checked for secrets again.`,
 		Example: `  ace outbox approve 3f2a9c1e --text "Tuesday suits me better."`,
 	}
 	c.Flags().BoolVar(&o.all, "all", false, "approve all messages that are waiting, oldest first")
@@ -57,8 +60,9 @@ func newOutboxDenyCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Deny messages that your policy holds",
 		Long: `Deny messages that are waiting for your approval. They never leave this machine,
 and end as rejected with the reason denied_by_owner. A message that you do not
-decide on in time ends the same way, with the reason approval_expired. You can
-still deny that one, or approve it by its ID; ace status lists it.`,
+decide on in time is overdue: its state is rejected, with the reason
+approval_expired. You can still deny it, or approve it by its ID; ace status
+lists it.`,
 	}
 	c.Flags().BoolVar(&all, "all", false, "deny all messages that are waiting")
 	c.Flags().StringVar(&reason, "reason", "", "tell the agent why, in `TEXT`; the peer never sees it")
@@ -127,28 +131,37 @@ func approve(ctx context.Context, a *command.Invocation, s *app.Session, id, tex
 	if err != nil {
 		return out, err
 	}
-	if err := confirmSecret(ctx, a, out); err != nil {
+
+	facts, err := send.New(s).HoldFacts(ctx, out)
+	if err != nil {
+		return out, err
+	}
+	if text != "" {
+		facts.Secrets = nil // ApproveText checks the new text
+	}
+	if err := confirmFacts(ctx, a, out, facts); err != nil {
 		return out, err
 	}
 	if err := confirmTerms(ctx, a, s, out); err != nil {
 		return out, err
 	}
+
 	if text != "" {
-		return send.New(s).ApproveText(ctx, out, text)
+		return send.New(s).ApproveText(askAboutCorrection(ctx, a, out), out, text)
 	}
 	return send.New(s).Approve(ctx, out)
 }
 
-// confirmSecret names the secret for which a message is held.
-func confirmSecret(ctx context.Context, a *command.Invocation, out core.Outgoing) error {
-	if out.Secret == "" || out.Attempts > 0 {
+// askAboutCorrection returns the context for correcting a message. A script needs --yes to leave a
+// secret in a message that was held for one. For any other message, it only gets a warning.
+func askAboutCorrection(ctx context.Context, a *command.Invocation, out core.Outgoing) context.Context {
+	if a.Interactive() || out.Secret != "" {
+		return a.AskAboutSecrets(ctx)
+	}
+	return app.WithSecretPrompt(ctx, func(_ context.Context, q app.Question) error {
+		a.Warn("%s", q.Warning)
 		return nil
-	}
-	if a.Interactive() && !a.Flags.Yes {
-		return a.Confirm(ctx, "This message was held for "+out.Secret+". Approve it?")
-	}
-	a.Say("this message was held for %s", out.Secret)
-	return nil
+	})
 }
 
 // confirmTerms shows the terms that a held message agrees to, which its own body does
@@ -213,7 +226,7 @@ func selectHeld(ctx context.Context, a *command.Invocation, s *app.Session, ids 
 		}
 	}
 	if approve && len(ids) > 0 {
-		a.Say("--all omits %s whose approval period has expired; approve each by the ID that ace status shows", view.Count(len(ids), "message"))
+		a.Say("--all omits %s whose approval is overdue; approve each by the ID that ace status shows", view.Count(len(ids), "message"))
 		ids = nil
 	}
 	ids = append(ids, waiting...)

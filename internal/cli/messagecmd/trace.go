@@ -178,7 +178,7 @@ func (e traceEvent) sentence(p *view.Page) string {
 	case delivery.ReasonDenied:
 		return "denied by you; it never left this machine"
 	case delivery.ReasonApprovalExpired:
-		return "not approved in time; it never left this machine"
+		return "the approval became overdue; it has not left this machine"
 	case delivery.ReasonWithdrawn:
 		return "withdrawn by an agent before you decided; it never left this machine"
 	case core.TraceOmitted:

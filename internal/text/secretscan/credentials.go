@@ -110,8 +110,9 @@ func (x *credentialIndex) insert(c credential) {
 
 func pair(a, b byte) uint16 { return uint16(a) | uint16(b)<<8 }
 
-// find returns the first credential that starts in data[from:to], or "".
-func (x *credentialIndex) find(data []byte, from, to int) (name string, at int) {
+// find returns the first credential that starts in data[from:to], or "". data[at:end] was enough
+// to recognise it.
+func (x *credentialIndex) find(data []byte, from, to int) (name string, at, end int) {
 	for at = from; at < min(to, len(data)-1); at++ {
 		if !x.starts[pair(data[at], data[at+1])] {
 			continue
@@ -122,11 +123,11 @@ func (x *credentialIndex) find(data []byte, from, to int) (name string, at int) 
 				continue
 			}
 			if rest := c.rest(text[len(c.start):]); rest != nil && !isPlaceholder(rest) && (len(c.start) >= minStart || !continuesWord(data[:at])) {
-				return c.name, at
+				return c.name, at, at + len(c.start) + len(rest)
 			}
 		}
 	}
-	return "", 0
+	return "", 0, 0
 }
 
 // continuesWord reports whether before ends inside a word or encoded data, where a short

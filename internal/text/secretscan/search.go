@@ -66,7 +66,7 @@ func (s *Search) Finish() Finding {
 
 // advance searches the positions of the window before to.
 func (s *Search) advance(to int) {
-	kind, at := credentials().find(s.window, s.from, to)
+	kind, at, _ := credentials().find(s.window, s.from, to)
 	if kind != "" {
 		s.found = Finding{kind, s.lines + int64(bytes.Count(s.window[s.from:at], []byte("\n"))) + 1}
 	}
