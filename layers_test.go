@@ -50,6 +50,7 @@ var folders = []folder{
 	{"internal/testing/...", slices.Concat(shared, []string{"internal/testing/..."})},
 	{"cmd/ace", []string{"internal/cli", "internal/cli/command", "internal/base/...", "internal/sys/...", injector}},
 	{"core/local", shared}, // opens an identity as the commands do
+	{"core/coretest", []string{"core/...", "relaysvc"}},
 	{"core/...", library},
 	{"keystore", slices.Concat(helpers, []string{"core/..."})},
 	{"relaysvc/...", slices.Concat(helpers, []string{"internal/proto/...", "core/...", "relaysvc/..."})},
@@ -71,7 +72,7 @@ var layers = [][]string{
 	{"core/internal/presence"},
 	{"core/internal/diagnosis", "core/internal/inboxloop"},
 	{"core", "relaysvc/loadgen", "relaysvc/relayadmin", "relaysvc/relayconf"},
-	{"core/local"},
+	{"core/local", "core/coretest"},
 }
 
 // isLayered reports whether pkg needs a place in layers.
@@ -246,7 +247,7 @@ func refuse(pkg, imp string, level map[string]int) string {
 
 func refuseOwn(pkg, dep string, level map[string]int) string {
 	switch f := folderOf(pkg); {
-	case dep == testSupport, dep == "internal/app/apptest":
+	case dep == testSupport, dep == "internal/app/apptest", dep == "core/coretest":
 		return "it is for tests only"
 	case !matchesAny(f.imports, dep) && !(isTestSupport(pkg) && matchesPackage("internal/testing/...", dep)):
 		return "the rule for " + f.pattern + " does not allow it"
