@@ -1,6 +1,7 @@
 package profile
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -88,10 +89,10 @@ func parseManifest(data []byte) (*Manifest, error) {
 	for i, item := range messages {
 		m.Messages = append(m.Messages, readMessage(r.Element("messages", i, item), m.ID))
 	}
-	if err := r.Close(); err != nil {
-		return nil, err
-	}
-	return m, m.parseSchemas(messages)
+
+	outerErr := r.Close()
+	schemaErr := m.parseSchemas(messages)
+	return m, errors.Join(outerErr, schemaErr)
 }
 
 // readMessage reads the closed object {type, schema}; the schema is left for
@@ -103,22 +104,29 @@ func readMessage(r *wire.Reader, id string) *Message {
 	return msg
 }
 
+// parseSchemas sets the schema and the digest of each message. Its error lists the faults
+// of all schemas.
 func (m *Manifest) parseSchemas(messages []wire.Value) error {
-	types, scratch := map[string]bool{}, make([]byte, 0, len(m.raw))
+	var parser schemaParser
+	types := map[string]bool{}
+	scratch := make([]byte, 0, len(m.raw))
+
 	for i, msg := range m.Messages {
+		path := fmt.Sprintf("manifest.messages[%d]", i)
 		if types[msg.Type] {
-			return fmt.Errorf("manifest.messages[%d].type: %q is a duplicate", i, msg.Type)
+			parser.fail(path+".type", "%q is a duplicate", msg.Type)
 		}
 		types[msg.Type] = true
-		v, _ := messages[i].Get("schema")
-		schema, err := parseNode(v, fmt.Sprintf("manifest.messages[%d].schema", i), 0)
-		if err != nil {
-			return err
+
+		node, ok := messages[i].Get("schema")
+		if !ok {
+			continue // readMessage has failed
 		}
-		if schema.kind != wire.Object {
-			return fmt.Errorf("manifest.messages[%d].schema.type: must be %q", i, "object")
+		msg.Schema = parser.parse(node, path+".schema", 0)
+		if msg.Schema.kind != wire.Object {
+			parser.fail(path+".schema.type", `must be "object"; make any other value a member of an object`)
 		}
-		msg.Schema, msg.Digest = schema, messageDigest(scratch, msg.Type, v)
+		msg.Digest = messageDigest(scratch, msg.Type, node)
 	}
-	return nil
+	return parser.err()
 }

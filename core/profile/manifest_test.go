@@ -60,7 +60,7 @@ func TestParseManifestRefuses(t *testing.T) {
 		{"reserved type", manifest("example:p:1", "ace:text:1"), "messages[0].type"},
 		{"an official manifest", manifest(profile.TextID, profile.TextType), "reserved"},
 		{"root schema no object", with(`{"type":"string"}`), "messages[0].schema.type"},
-		{"missing keyword is named", with(`{"type":"object"}`), "schema: missing additionalProperties and properties"},
+		{"missing keyword is named", with(`{"type":"object"}`), `schema.properties: missing; add "properties": {}`},
 		{"missing items is named", with(`{"type":"object","properties":{"a":{"type":"array"}},"required":[],"additionalProperties":true}`), `.a.items: missing`},
 		{"bad items and an enum", with(`{"type":"object","properties":{"a":{"type":"array","items":{"type":"x"},"enum":[[1]]}},"required":[],"additionalProperties":true}`), `items.type`},
 		{"enum deeper than any size allows", with(fmt.Sprintf(open, deep(40000))), "nested deeper"},
@@ -138,7 +138,7 @@ func TestSchemaErrors(t *testing.T) {
 	tests := []struct{ value, want string }{
 		{`{"n":1,"s":"a","l":[{"b":true,"x":[null]}]}`, ""},
 		{`[]`, "must be an object, not an array"},
-		{`{}`, `must have n`},
+		{`{}`, `must have n (an integer)`},
 		{`{"n":1,"z":1}`, `has an unknown member "z"; expected l, n or s`},
 		{`{"n":4}`, `n must be an integer from 1 to 3`},
 		{`{"n":"1"}`, `n must be an integer, not a string`},

@@ -20,30 +20,61 @@ type MatchError struct {
 	Rule string
 	// Missing lists all required members that the object at Path lacks.
 	Missing []string
+	// More lists the further faults of the same top-level value, at most 19.
+	More []*MatchError
+
+	unknown string // the path step of a member that the object at Path may not have
 }
 
-// Error returns the path followed by the rule.
-func (e *MatchError) Error() string { return strings.TrimSpace(e.Path + " " + e.Rule) }
+// maxMismatches limits the faults that are collected from one untrusted value.
+const maxMismatches = 20
+
+// Error returns the path and the rule of each fault.
+func (e *MatchError) Error() string {
+	faults := []string{strings.TrimSpace(e.Path + " " + e.Rule)}
+	for _, next := range e.More {
+		faults = append(faults, next.Error())
+	}
+	return strings.Join(faults, "; ")
+}
+
+// Member returns the path of the first member that is missing, unknown or invalid.
+// Unlike Rule, it quotes no value.
+func (e *MatchError) Member() string {
+	last := e.unknown
+	if len(e.Missing) > 0 {
+		last = step(e.Missing[0])
+	}
+	return strings.TrimPrefix(e.Path+last, ".")
+}
 
 // Match returns a *MatchError if v does not match the schema
 // (08#schema-dialect). The error has no code.
 func (s *Schema) Match(v wire.Value) error {
-	if f := s.match(v); f != nil {
-		f.Path = strings.TrimPrefix(f.Path, ".")
-		return f
+	faults := s.match(v)
+	if len(faults) == 0 {
+		return nil
 	}
-	return nil
+
+	for _, mismatch := range faults {
+		mismatch.Path = strings.TrimPrefix(mismatch.Path, ".")
+	}
+	first := faults[0]
+	first.More = faults[1:min(len(faults), maxMismatches)]
+	return first
 }
 
-func broken(format string, args ...any) *MatchError {
-	return &MatchError{Rule: fmt.Sprintf(format, args...)}
+func broken(format string, args ...any) []*MatchError {
+	return []*MatchError{{Rule: fmt.Sprintf(format, args...)}}
 }
 
-// below prepends a step to the path. Paths are built while returning, so a value
+// below prepends a step to each path. Paths are built while returning, so a value
 // that matches allocates none.
-func (e *MatchError) below(step string) *MatchError {
-	e.Path = step + e.Path
-	return e
+func below(step string, faults []*MatchError) []*MatchError {
+	for _, mismatch := range faults {
+		mismatch.Path = step + mismatch.Path
+	}
+	return faults
 }
 
 // maxShown limits the characters of an untrusted name or value in an error.
@@ -73,12 +104,17 @@ func listWords(words []string, conjunction string) string {
 	return spelling.List(shown, conjunction)
 }
 
-func (s *Schema) notInEnum(v wire.Value) *MatchError {
+// expected describes the matching values by the enum, or else by the type.
+func (s *Schema) expected() string {
+	if s.enum == nil {
+		return s.typeName()
+	}
+
 	var allowed []string
 	for _, member := range s.enum {
 		allowed = append(allowed, valueText(member))
 	}
-	return broken("must be %s, not %.*q", listWords(allowed, "or"), maxShown, valueText(v))
+	return listWords(allowed, "or")
 }
 
 func valueText(v wire.Value) string {
@@ -89,25 +125,25 @@ func valueText(v wire.Value) string {
 }
 
 func (s *Schema) unknownMember(name string) *MatchError {
-	var known []string
-	for _, p := range s.properties {
-		known = append(known, p.name)
+	known := cmp.Or(listWords(s.Properties(), "or"), "none")
+	return &MatchError{
+		Rule:    fmt.Sprintf("has an unknown member %.*q; expected %s", maxShown, name, known),
+		unknown: step(name),
 	}
-	return broken("has an unknown member %.*q; expected %s", maxShown, name, cmp.Or(listWords(known, "or"), "none"))
 }
 
-func (s *Schema) match(v wire.Value) *MatchError {
+func (s *Schema) match(v wire.Value) []*MatchError {
 	if f := s.matchType(v); f != nil {
 		return f
 	}
 	if s.enum != nil && !slices.ContainsFunc(s.enum, v.Equal) {
-		return s.notInEnum(v)
+		return broken("must be %s, not %.*q", s.expected(), maxShown, valueText(v))
 	}
 	return nil
 }
 
 // matchType matches v with the node as if it had no enum.
-func (s *Schema) matchType(v wire.Value) *MatchError {
+func (s *Schema) matchType(v wire.Value) []*MatchError {
 	if v.Kind() != s.kind {
 		return broken("must be %s, not %s", s.typeName(), v.Kind())
 	}
@@ -136,39 +172,61 @@ func (s *Schema) typeName() string {
 	return s.kind.String()
 }
 
-func (s *Schema) matchObject(v wire.Value) *MatchError {
-	var missing []string
-	for _, p := range s.properties {
-		if _, ok := v.Get(p.name); p.required && !ok {
-			missing = append(missing, p.name)
+func (s *Schema) matchObject(v wire.Value) []*MatchError {
+	faults := s.missingMembers(v)
+	for _, member := range v.Members() {
+		if len(faults) >= maxMismatches {
+			break
 		}
-	}
-	if missing != nil {
-		return &MatchError{Rule: "must have " + listWords(missing, "and"), Missing: missing}
-	}
-	for _, m := range v.Members() {
-		p := s.property(m.Key)
-		if p == nil {
+
+		listed := s.property(member.Key)
+		if listed == nil {
 			if !s.open {
-				return s.unknownMember(m.Key)
+				faults = append(faults, s.unknownMember(member.Key))
 			}
 			continue
 		}
-		if f := p.schema.match(m.Value); f != nil {
-			return f.below(step(m.Key))
+		if nested := listed.schema.match(member.Value); nested != nil {
+			faults = append(faults, below(step(member.Key), nested)...)
 		}
 	}
-	return nil
+	return faults
 }
 
-func (s *Schema) matchArray(v wire.Value) *MatchError {
+// missingMembers reports the required members that v lacks, and then the members that
+// those require in turn.
+func (s *Schema) missingMembers(v wire.Value) []*MatchError {
+	var names, described []string
+	var nested []*MatchError
+	for _, p := range s.properties {
+		if _, present := v.Get(p.name); present || !p.required {
+			continue
+		}
+		names = append(names, p.name)
+		described = append(described, fmt.Sprintf("%s (%s)", strings.TrimPrefix(step(p.name), "."), p.schema.expected()))
+		nested = append(nested, below(step(p.name), p.schema.missingMembers(wire.Value{}))...)
+	}
+	if names == nil {
+		return nil
+	}
+
+	own := &MatchError{Rule: "must have " + spelling.List(described, "and"), Missing: names}
+	return append([]*MatchError{own}, nested...)
+}
+
+func (s *Schema) matchArray(v wire.Value) []*MatchError {
 	if s.max != noBound && int64(len(v.Items())) > s.max {
 		return broken("must have at most %d elements", s.max)
 	}
+
+	var faults []*MatchError
 	for i, item := range v.Items() {
-		if f := s.items.match(item); f != nil {
-			return f.below(fmt.Sprintf("[%d]", i))
+		if len(faults) >= maxMismatches {
+			break
+		}
+		if nested := s.items.match(item); nested != nil {
+			faults = append(faults, below(fmt.Sprintf("[%d]", i), nested)...)
 		}
 	}
-	return nil
+	return faults
 }

@@ -8,6 +8,14 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 )
 
+func TestMatchLimitsItsFaults(t *testing.T) {
+	schema := &Schema{kind: wire.Array, max: noBound, items: &Schema{kind: wire.Bool}}
+	nulls := wire.NewArray(make([]wire.Value, 1000)...)
+	if got := len(schema.match(nulls)); got != maxMismatches {
+		t.Errorf("collected %d faults, want %d", got, maxMismatches)
+	}
+}
+
 func TestMatchErrors(t *testing.T) {
 	set := NewSet()
 	set.add(official("commerce"))
@@ -15,7 +23,12 @@ func TestMatchErrors(t *testing.T) {
 		name, body, want string
 		missing          []string
 	}{
-		{"offer", `{}`, "must have currency and price", []string{"currency", "price"}},
+		{"offer", `{}`, "must have currency (a string) and price (a string)", []string{"currency", "price"}},
+		{
+			"invoice", `{"offerId":"x","amount":1,"currency":"USD"}`,
+			"must have settlement (an object); settlement must have method (stablecoin or stripe-link); amount must be a string, not a number",
+			[]string{"settlement"},
+		},
 		{"deliver", `{"type":"file"}`, `type must be inline or reference, not "file"`, nil},
 		{"accept", `{"offerId":"x","\u001b":1}`, `has an unknown member "\x1b"; expected offerId`, nil},
 	} {
