@@ -7,21 +7,35 @@ import (
 	"github.com/spf13/cobra"
 )
 
+// commandGroup is a section of ace --help.
+type commandGroup struct {
+	title string
+	names []string
+}
+
 // everydayCommands returns the commands that ace --help shows, in the order in which a
-// new user needs them. The page must fit on a terminal of 24 lines with the prompt.
-func everydayCommands() []string {
-	return []string{"init", "pair", "join", "room", "contact", "send", "ask", "listen", "inbox", "read", "reply", "tui", "mcp", "status"}
+// new user needs them. The page must fit in 40 lines.
+func everydayCommands() []commandGroup {
+	return []commandGroup{
+		{"Identity:", []string{"init", "identity", "publish", "status"}},
+		{"Peers:", []string{"lookup", "connect", "pair", "join", "contact", "room"}},
+		{"Messages:", []string{"send", "ask", "listen", "inbox", "read", "reply", "tui"}},
+		{"Agents and relays:", []string{"profile", "mcp", "relay", "custody"}},
+	}
 }
 
 // writeEveryday prints the rest of ace --help after its usage line.
 func writeEveryday(w io.Writer, root *cobra.Command) {
-	var items []helpItem
-	for _, name := range everydayCommands() {
-		if c, rest, err := root.Find([]string{name}); err == nil && len(rest) == 0 {
-			items = append(items, helpItem{name, c.Short})
+	for _, group := range everydayCommands() {
+		var items []helpItem
+		for _, name := range group.names {
+			if c, rest, err := root.Find([]string{name}); err == nil && len(rest) == 0 {
+				items = append(items, helpItem{name, c.Short})
+			}
 		}
+		writeSection(w, group.title, items)
 	}
-	writeSection(w, "Everyday commands:", items)
+
 	fmt.Fprint(w, `
 Try ace demo. If something fails, run ace doctor. All commands: ace help --all
 `)

@@ -20,12 +20,12 @@ import (
 func newManCmd(a *command.Invocation) *cobra.Command {
 	var dir string
 	c := &cobra.Command{
-		Use:     "man [-o DIR] [PAGE]",
+		Use:     "man [-o DIR] [COMMAND...|TOPIC]",
 		Short:   "Print a manual page, or write them all",
 		Example: "  ace man send | man -l -\n  ace man -o man",
 	}
 	c.Flags().StringVarP(&dir, "output", "o", "", "write all pages to this `DIR`")
-	return a.Leaf(c, 0, 1, nil, func(_ context.Context, args []string) error { return runMan(a, c.Root(), args, dir) })
+	return a.Leaf(c, 0, -1, nil, func(_ context.Context, args []string) error { return runMan(a, c.Root(), args, dir) })
 }
 
 func runMan(a *command.Invocation, root *cobra.Command, args []string, dir string) error {
@@ -33,10 +33,8 @@ func runMan(a *command.Invocation, root *cobra.Command, args []string, dir strin
 	if dir != "" {
 		return writeFiles(dir, pages)
 	}
-	name := "ace"
-	if len(args) == 1 {
-		name = userinput.Word(args[0])
-	}
+
+	name := manPageName(root, args)
 	candidates := []string{name, name + ".1", "ace-" + name + ".1"}
 	for _, t := range topics() {
 		if t.name == strings.TrimPrefix(name, "ace-") {
@@ -50,6 +48,21 @@ func runMan(a *command.Invocation, root *cobra.Command, args []string, dir strin
 		}
 	}
 	return apperr.SetHint(apperr.Usagef("no manual page %q", name), "name one of the commands or topics that ace help --all lists")
+}
+
+// manPageName returns the name of the page that args ask for. A subcommand is described on
+// the page of its top-level command.
+func manPageName(root *cobra.Command, args []string) string {
+	words := strings.Fields(userinput.Word(strings.Join(args, " ")))
+	c, rest, err := root.Find(words)
+	if err != nil || len(rest) > 0 {
+		return strings.Join(words, " ")
+	}
+
+	for c.HasParent() && c.Parent() != root {
+		c = c.Parent()
+	}
+	return c.Name()
 }
 
 // writeFiles writes world-readable generated files.

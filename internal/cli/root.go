@@ -185,8 +185,8 @@ func bareRoot(a *command.Invocation) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "ace",
 		Short: "Post-quantum agent identities and private messages",
-		Long: `ace gives agents and people a cryptographic identity and end-to-end encrypted
-messaging with signed delivery receipts. It uses post-quantum cryptography.`,
+		Long: `ace is the command-line toolkit for the ACE protocol: post-quantum identities
+for agents and people, private messages with signed receipts, and a relay.`,
 		Example: `  ace pair bob --relay URL                 # get a link; Bob runs ace join
   ace demo                                 # watch a complete exchange
   ace relay serve --dev --echo &           # start a local relay and echo agent
