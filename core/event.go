@@ -48,7 +48,13 @@ type ReceiptEvent struct {
 
 // DroppedEvent reports a packet that was dropped, rejected, or quarantined after
 // repeated failures. Code is the reason.
-type DroppedEvent struct{ MessageID, From, Code string }
+type DroppedEvent struct {
+	MessageID, From, Code string
+
+	// Type is the type of a rejected message, and Member the path of the first member of its
+	// body that is at fault. Each is "" if it is unknown. The sender may have chosen both.
+	Type, Member string
+}
 
 // WithheldEvent reports a message that the policy quarantined. It omits the
 // body; see [Endpoint.Withheld].
@@ -145,7 +151,13 @@ func eventsOf(tx *store.Tx, r delivery.Result) (events []Event, err error) {
 	}
 	switch r.Outcome {
 	case delivery.Dropped, delivery.Rejected, delivery.Quarantined:
-		events = append(events, Event{Kind: EventDropped, Dropped: &DroppedEvent{MessageID: r.MessageID, From: r.From, Code: string(r.Code)}})
+		events = append(events, Event{Kind: EventDropped, Dropped: &DroppedEvent{
+			MessageID: r.MessageID,
+			From:      r.From,
+			Code:      string(r.Code),
+			Type:      r.Type,
+			Member:    r.Member,
+		}})
 	}
 	return events, nil
 }

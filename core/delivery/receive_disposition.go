@@ -32,6 +32,9 @@ type Result struct {
 	Code      fault.Code // the reason; "" for a delivered or duplicate packet
 	MessageID string     // like From, as the packet claims it; "" if it does not decode
 	From      string
+	// Type and Member describe a rejected message: its type, and the path of the first
+	// member of its body that is at fault. Each is "" if it is unknown.
+	Type, Member string
 	// Elsewhere means that a retry waits for another peer's relay, so it does not block
 	// later entries. Unreceipted means that the packet itself is processed and only its
 	// receipt is unsent.

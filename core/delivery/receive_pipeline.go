@@ -209,6 +209,9 @@ func (in *incoming) conclude(ctx context.Context, disposition error) error {
 		return nil
 	}
 
+	if result.Outcome == Rejected {
+		in.describeRejection(stopped.cause)
+	}
 	switch result.Outcome {
 	case Dropped, Rejected, Duplicate:
 		return in.update(ctx, func(tx *store.Tx) error { return noteResult(tx, *result, in.now) })

@@ -143,7 +143,7 @@ that fails also ends with an "error" event on standard output. A warning is
 {"warning":"..."} on standard error.
 
 The events of ace listen are ready, message, handled, handler_failed,
-handler_skipped, receipt, contact_request, contact, connection, upkeep, end and
-error. Each line that an --exec handler prints appears on standard error as
-{"output":{...}}.
+handler_skipped, rejected, receipt, contact_request, contact, connection,
+upkeep, end and error. Each line that an --exec handler prints appears on
+standard error as {"output":{...}}.
 `

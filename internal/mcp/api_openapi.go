@@ -159,7 +159,7 @@ func resultSchemas() object {
 	const (
 		common   = "untrusted:strings unread?:integer? relayState?:string timedOut?:boolean "
 		names    = "name:string? handle:string? displayName?:string? "
-		warnings = "agentWarning?:string keyWarning?:string deadlineWarning?:string writtenBy?:object"
+		warnings = "agentWarning?:string keyWarning?:string numberWarning?:string deadlineWarning?:string writtenBy?:object"
 		outgoing = names + "messageId:string to:string type:string threadId:string? inReplyTo:string? status:string state:string attempts:integer " +
 			"queuedAt:integer nextAttemptAt:integer? reason:string? lastError:string? remoteCode:string? secret?:string validUntil?:integer " +
 			"room?:string roomId?:string postId?:string members?:object mentions?:object visibleTo?:string causes?:strings advice?:string "

@@ -240,6 +240,7 @@ func (s *Server) run(ctx context.Context, t tool, raw []byte, authorize authorit
 	if err != nil {
 		return r, err
 	}
+	rounding := roundingWarning(args, raw) // now, so that a waiting call does not keep raw
 	defer s.session.Hold()()
 	if err := s.permitAction(caller, t, a); err != nil {
 		s.audit(ctx, app.TokenCall{Token: caller.Name, Action: a.name, Refused: true})
@@ -266,6 +267,9 @@ func (s *Server) run(ctx context.Context, t tool, raw []byte, authorize authorit
 	if err == nil {
 		if c.queued.MessageID != "" {
 			c.addSendWarnings(ctx, r, c.queued)
+		}
+		if rounding != "" {
+			r.members["numberWarning"] = sentence(rounding)
 		}
 		c.addChainWarning(ctx, r)
 		c.addUnread(ctx, r)

@@ -83,7 +83,11 @@ func valueOf(schema *profile.Schema, name, text string) (wire.Value, error) {
 	switch schema.Kind() {
 	case wire.Number:
 		n, err := strconv.ParseInt(userinput.Trim(text), 10, 64)
-		if err != nil || n > wire.MaxInt || n < -wire.MaxInt {
+		if n > wire.MaxInt || n < -wire.MaxInt { // ParseInt returns the nearest int64 after an overflow
+			tooLarge := apperr.Usagef("%s must be an integer from %d to %d", name, int64(-wire.MaxInt), int64(wire.MaxInt))
+			return wire.Value{}, apperr.SetHint(tooLarge, "a larger number needs a member of the type string")
+		}
+		if err != nil {
 			return wire.Value{}, apperr.Usagef("%s must be an integer, not %q", name, text)
 		}
 		return wire.NewInt(n), nil

@@ -158,6 +158,27 @@ func ProfileValues(a *Invocation) (list []Offered) {
 	return list
 }
 
+// TypeValues offers the message types of the identity's enabled profiles.
+func TypeValues(a *Invocation) (list []Offered) {
+	name, err := a.IdentityName()
+	if err != nil {
+		return nil
+	}
+	settings, err := config.ReadSettings(a.IdentityDir(name))
+	if err != nil {
+		return nil
+	}
+	enabled, err := settings.Enabled()
+	if err != nil {
+		return nil
+	}
+
+	for _, typeName := range config.Vocabulary(enabled).TypeNames() {
+		list = append(list, Offered{Value: typeName})
+	}
+	return list
+}
+
 // CodeValues offers error codes.
 func CodeValues(*Invocation) (list []Offered) {
 	for _, e := range apperr.Explanations() {

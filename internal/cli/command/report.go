@@ -69,6 +69,8 @@ func (a *Invocation) LogEvent(e core.Event) {
 		a.Say("contact %s: %s", e.Contact.ACEID, view.NewContactResult(*e.Contact).State)
 	case e.Withheld != nil:
 		a.Say("message %s from %s quarantined by your policy", e.Withheld.MessageID, e.Withheld.From)
+	case e.Dropped != nil && e.Dropped.Type != "":
+		a.Say("%s", view.Rejection(a.NewPage(nil), *e.Dropped))
 	case e.Dropped != nil:
 		a.Say("dropped %s from %s: %s", termtext.Line(e.Dropped.MessageID), termtext.Line(e.Dropped.From), e.Dropped.Code)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 
@@ -160,7 +161,7 @@ func runProfileDigest(a *command.Invocation, file string) error {
 	if err != nil {
 		return err
 	}
-	m, err := parseManifest(file, text)
+	m, err := parseManifest(a, file, text)
 	if err != nil {
 		return err
 	}
@@ -173,7 +174,7 @@ func runProfileDigest(a *command.Invocation, file string) error {
 
 // parseManifest parses a third-party or official manifest. Only official ones may
 // use the reserved prefix (08#manifest-format).
-func parseManifest(file string, text []byte) (*profile.Manifest, error) {
+func parseManifest(a *command.Invocation, file string, text []byte) (*profile.Manifest, error) {
 	m, err := profile.ParseManifest(text)
 	if err == nil {
 		return m, nil
@@ -187,5 +188,25 @@ func parseManifest(file string, text []byte) (*profile.Manifest, error) {
 			return o, nil
 		}
 	}
-	return nil, err
+	return nil, explainManifest(a, v, err)
+}
+
+// explainManifest returns the error for an invalid manifest. It prints several faults on
+// lines of their own, unless the output has room only for the error.
+func explainManifest(a *command.Invocation, manifest wire.Value, err error) error {
+	hint := "for an example of a valid manifest, run ace profile new example:note:1"
+	if _, isSchema := manifest.Get("properties"); isSchema {
+		_, schemaErr := profile.ParseSchema(manifest)
+		err = fault.Wrap(fault.InvalidArgument, errors.Join(errors.New("this is a schema without a manifest around it"), schemaErr))
+		hint = `write {"id": "example:note:1", "messages": [{"type": "example:note:1", "schema": YOUR_SCHEMA}]}`
+	}
+
+	faults := strings.Split(err.Error(), "\n")
+	if len(faults) > 1 && !a.Flags.JSON && !a.Flags.Quiet {
+		for _, line := range faults {
+			a.Say("%s", line)
+		}
+		err = fault.New(fault.InvalidArgument, "the manifest has %d errors", len(faults))
+	}
+	return apperr.SetHint(err, "%s", hint)
 }

@@ -18,19 +18,28 @@ import (
 )
 
 func newProfileInstallCmd(a *command.Invocation) *cobra.Command {
+	var replace bool
 	c := &cobra.Command{
-		Use:   "install ID|FILE|-",
+		Use:   "install ID|FILE|- [--replace]",
 		Short: "Enable a profile for an identity",
 		Long: `Enable a profile for an identity. Name an official profile by its ID or short
 name. For a third-party profile, give the FILE with its manifest. Peers see the
 change after the next ace publish.
+
+After you edit a manifest, install it with --replace. The identity keeps its
+rules, and the command looks up which contacts have another version. Two peers
+can exchange a message only if they have the same schema for its type.
 
 A manifest only describes messages and contains no code. Peers and relays cannot
 install one.`,
 		Example: `  ace profile install commerce && ace publish
   ace profile install note.json && ace publish`,
 	}
-	return a.Leaf(c, 1, 1, []any{profileLine{}}, func(_ context.Context, args []string) error { return runProfileInstall(a, args[0]) })
+	c.Flags().BoolVar(&replace, "replace", false, "replace the installed manifest that has the same ID")
+	command.NoEnv(c.Flags(), "replace")
+	return a.Leaf(c, 1, 1, []any{installResult{}}, func(ctx context.Context, args []string) error {
+		return runProfileInstall(ctx, a, args[0], replace)
+	})
 }
 
 func newProfileRemoveCmd(a *command.Invocation) *cobra.Command {
@@ -40,8 +49,9 @@ func newProfileRemoveCmd(a *command.Invocation) *cobra.Command {
 		ValidArgsFunction: a.Complete(1, command.ProfileValues),
 		Short:             "Disable a profile for an identity",
 		Long: `Disable a profile for an identity. New messages of its types are rejected, and a
-third-party manifest is removed. Received messages and threads are kept. Peers
-see the change after the next ace publish.`,
+third-party manifest is removed. So is the identity's rule that accepts contact
+requests for the profile. Received messages and threads are kept. Peers see the
+change after the next ace publish.`,
 	}
 	c.Flags().BoolVar(&dry, "dry-run", false, command.DryRunUsage)
 	return a.Leaf(c, 1, 1, []any{profileLine{}, profilePlan{}}, func(ctx context.Context, args []string) error {
@@ -67,7 +77,7 @@ func newProfilePlan(s config.Settings, id string) profilePlan {
 	return plan
 }
 
-func runProfileInstall(a *command.Invocation, name string) error {
+func runProfileInstall(ctx context.Context, a *command.Invocation, name string, replace bool) error {
 	id, err := a.CurrentIdentity()
 	if err != nil {
 		return err
@@ -85,18 +95,42 @@ func runProfileInstall(a *command.Invocation, name string) error {
 	if m.ID == profile.CoreID {
 		return apperr.Usagef("the profile %s is always enabled", m.ID)
 	}
+
+	var result installResult
 	err = a.ChangeSettings(id, func(s *config.Settings) error {
 		known, err := s.Vocabulary()
 		if err != nil {
 			return err
+		}
+
+		old, installed := known.Profile(m.ID)
+		result.Replaced = installed && old.Digest != m.Digest
+		if result.Replaced {
+			if err := checkReplacement(m.ID, replace); err != nil {
+				return err
+			}
+			if s.Accept[m.ID] == old.Digest {
+				s.Accept[m.ID] = m.Digest
+			}
 		}
 		return install(s, known, m)
 	})
 	if err != nil {
 		return err
 	}
-	enabled := true
-	return a.Print(newProfileLine(m, &enabled))
+
+	result.profileLine = newProfileLine(m, new(true))
+	if replace {
+		warnOfPinnedRule(a, m)
+		result.OtherVersion, err = reportOtherVersions(ctx, a, m)
+		if err != nil {
+			a.Warn("the manifest is installed, but the versions of your contacts are unknown: %v", err)
+		}
+	}
+	if result.Replaced {
+		a.Say("replaced the manifest; to announce it, run %s", a.CommandLine(id.Name, "publish"))
+	}
+	return a.Print(result)
 }
 
 // readManifest reads a manifest from a file that the owner names.
@@ -105,26 +139,21 @@ func readManifest(a *command.Invocation, name string) (*profile.Manifest, error)
 	if err != nil {
 		return nil, apperr.SetHint(err, "give a manifest file or the name of an available profile: ace profile list")
 	}
-	return parseManifest(name, text)
+	return parseManifest(a, name, text)
 }
 
 // maxProfiles is how many profiles a descriptor can list (04#fields).
 const maxProfiles = 32
 
-// install enables a profile. It fails with invalid_argument if the profile
-// conflicts with an enabled one.
+// install enables a profile, in place of any with the same ID. It fails with
+// invalid_argument if the profile conflicts with an enabled one.
 func install(s *config.Settings, known config.Vocabulary, m *profile.Manifest) error {
-	if same, ok := known.Profile(m.ID); ok && same.Digest != m.Digest {
-		return apperr.SetHint(fault.New(fault.InvalidArgument, "another manifest with the ID %s is installed", m.ID), "remove it first: ace profile remove %s", m.ID)
-	}
-	if slices.Contains(s.Profiles, m.ID) {
-		return nil
-	}
 	set := profile.NewSet()
 	others, err := known.Named(s.Profiles)
 	if err != nil {
 		return err
 	}
+	others = slices.DeleteFunc(others, func(other *profile.Manifest) bool { return other.ID == m.ID })
 	for _, each := range append(others, m) {
 		if err := set.Install(each); err != nil {
 			return err
@@ -133,7 +162,10 @@ func install(s *config.Settings, known config.Vocabulary, m *profile.Manifest) e
 	if len(others) == maxProfiles {
 		return fault.New(fault.InvalidArgument, "%d profiles are already enabled, which is the maximum for a descriptor", len(others))
 	}
-	s.Profiles = append(s.Profiles, m.ID)
+
+	if !slices.Contains(s.Profiles, m.ID) {
+		s.Profiles = append(s.Profiles, m.ID)
+	}
 	if _, ok := config.Official().Profile(m.ID); !ok {
 		if s.Manifests == nil {
 			s.Manifests = map[string]string{}
@@ -173,6 +205,7 @@ func runProfileRemove(ctx context.Context, a *command.Invocation, name string, d
 			return err
 		}
 	}
+	_, hadRule := id.Settings.Accept[m.ID]
 	err = a.ChangeSettings(id, func(s *config.Settings) error {
 		s.Profiles = slices.DeleteFunc(s.Profiles, func(e string) bool { return e == m.ID })
 		delete(s.Manifests, m.ID)
@@ -181,6 +214,10 @@ func runProfileRemove(ctx context.Context, a *command.Invocation, name string, d
 	})
 	if err != nil {
 		return err
+	}
+
+	if hadRule {
+		a.Say("removed the rule that accepted contact requests for %s", m.ID)
 	}
 	enabled := false
 	return a.Print(newProfileLine(m, &enabled))

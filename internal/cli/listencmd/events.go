@@ -77,7 +77,7 @@ func listenEvents() []any {
 	return []any{
 		readyEvent{}, messageEvent{}, handledEvent{}, handlerFailedEvent{}, handlerSkippedEvent{},
 		receiptEvent{}, requestEvent{}, contactEvent{}, connectionEvent{},
-		relayEvent{}, upkeepEvent{}, configurationEvent{}, meshEvent{}, meshStartedEvent{}, endEvent{}, command.ErrorEvent{},
+		relayEvent{}, upkeepEvent{}, configurationEvent{}, meshEvent{}, meshStartedEvent{}, rejectedEvent{}, endEvent{}, command.ErrorEvent{},
 	}
 }
 

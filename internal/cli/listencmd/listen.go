@@ -33,6 +33,11 @@ queued messages, and runs ace maintain at startup and at least once an hour.
 Messages are saved before they are printed. If a sender's relay is unreachable,
 its receipts are delayed; other messages still arrive.
 
+The listener does not print messages that are already stored, and --once may
+store more than the one that it prints. A script that must see every message
+uses --exec, or ace wait message. A rejected message is reported with its type
+and the member at fault, but without its content.
+
 All other commands work while the listener runs, in any start order. It takes
 over from ace tui, ace mcp, ace inbox --follow and waiting commands, which still
 show what arrives and receive again when it exits. Only ace pull and a second
@@ -117,6 +122,7 @@ environment of your other processes.`,
 	}
 	o.addFlags(c)
 	a.AddAgentFlag(c)
+	a.CompleteOption(c, "types", command.TypeValues)
 	run := func(ctx context.Context, args []string) error {
 		if len(a.ConfFaults) > 0 {
 			return o.startError(a, a.ConfFaults[0])
@@ -151,6 +157,7 @@ type listener struct {
 	early      []core.UpkeepReport // reports held back until the ready event
 	warned     int64               // time of the last warning that the signing key expires
 	processed  int
+	unprinted  int    // messages that were stored while the listener was stopping
 	reason     string // why the listener stops; "" while it runs
 	idle       *time.Timer
 	mesh       meshStart
@@ -271,6 +278,7 @@ func (l *listener) end(ctx context.Context, err error) error {
 
 func (l *listener) last(reason string) error {
 	l.begin(nil)
+	l.warnOfUnprinted()
 	if err := l.app.Print(endEvent{Event: "end", Reason: reason, Cursor: view.OrNull(l.cursor), Processed: l.processed}); err != nil {
 		return err
 	}

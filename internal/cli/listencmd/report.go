@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/app/view"
-	"github.com/ace-toolkit/ace/internal/text/termtext"
 )
 
 // on prints one event.
@@ -16,6 +14,9 @@ func (l *listener) on(e core.Event) {
 	defer l.mu.Unlock()
 	l.daemon.noteEvent(e)
 	if l.stopping() {
+		if e.Message != nil && l.wants(e.Message.Type) {
+			l.unprinted++
+		}
 		return // the event is stored, and the listener is stopping
 	}
 	if e.Cursor != "" {
@@ -26,8 +27,8 @@ func (l *listener) on(e core.Event) {
 		return
 	}
 	l.begin(e.Backlog)
-	if d := e.Dropped; d != nil && files.RefusedFileHint(d.Code) != "" {
-		l.app.Warn("refused a file from %s (%s); %s", termtext.Line(d.From), d.Code, files.RefusedFileHint(d.Code))
+	if e.Dropped != nil {
+		l.reportRefusal(*e.Dropped)
 	}
 	if e.Connection != nil && e.Connection.State == "connected" && !l.connected {
 		l.connected = true // the ready event implies it
@@ -36,7 +37,7 @@ func (l *listener) on(e core.Event) {
 	if q := l.queue.Load(); e.Message != nil && q != nil {
 		q.Wake()
 	}
-	if e.Message != nil && len(l.o.types) > 0 && !slices.Contains(l.o.types, e.Message.Type) {
+	if e.Message != nil && !l.wants(e.Message.Type) {
 		return
 	}
 	if r := l.result(e); r != nil {
@@ -50,6 +51,25 @@ func (l *listener) on(e core.Event) {
 			l.stopFor("once")
 		}
 	}
+}
+
+// wants reports whether --types selects a message type.
+func (l *listener) wants(messageType string) bool {
+	return len(l.o.types) == 0 || slices.Contains(l.o.types, messageType)
+}
+
+// warnOfUnprinted warns of messages that no later listener will print. A handler gets them
+// at its next start. The caller holds mu.
+func (l *listener) warnOfUnprinted() {
+	if l.unprinted == 0 || l.o.hasHandler() {
+		return
+	}
+
+	name := l.session.Identity().Name
+	l.app.Warn("stored %s that ace listen will not print; see %s, or take one message at a time with %s",
+		view.Count(l.unprinted, "more message"),
+		l.app.CommandLine(name, "inbox --unread"),
+		l.app.CommandLine(name, "wait message --mark-read"))
 }
 
 // isRelayNews reports whether one of several relays has failed or recovered, as opposed
@@ -195,6 +215,8 @@ func (l *listener) result(e core.Event) view.Result {
 		return connectionEvent{"connection", c.State, c.InSeconds, c.Reason}
 	case e.Relay != nil:
 		return relayEvent{connectionEvent{"relay", e.Relay.State, e.Relay.InSeconds, e.Relay.Reason}, e.Relay.Relay}
+	case e.Dropped != nil && e.Dropped.Type != "": // see reportRefusal
+		return nil
 	}
 	l.app.LogEvent(e)
 	return nil

@@ -109,6 +109,7 @@ func (o *inboxOptions) addFlags(a *command.Invocation, c *cobra.Command) {
 	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with status 3 if the list is empty")
 	a.CompleteOption(c, "from", command.SourceValues)
 	a.CompleteOption(c, "thread", command.ThreadValues)
+	a.CompleteOption(c, "type", command.TypeValues)
 	a.CompleteOption(c, "in", command.Fixed("inbox", "archive", "trash", "all"))
 }
 

@@ -126,6 +126,7 @@ the command, and the most severe failure sets the exit status.`,
 	f.StringVar(&o.bodyFile, "body-file", "", "read the JSON body from `FILE`, or - for standard input")
 	f.StringVar(&o.thread, "thread", "", "ID of the `THREAD` to send in")
 	a.CompleteOption(c, "thread", command.ThreadValues)
+	a.CompleteOption(c, "type", command.TypeValues)
 	command.DurationVar(f, &o.expire, "expire", 0, "stop retrying after this `DURATION`, at most 90d for texts and files and 7d for other types (default: outbox.expire or 7d); a relayed message may still arrive")
 	command.ValidForVar(f, &o.validFor)
 	o.given = f.Changed
@@ -243,19 +244,19 @@ func sendBody(a *command.Invocation, text []string, o sendOptions) (wire.Value, 
 	case (o.body != "" || o.bodyFile != "") && o.text != command.TextOptions{}:
 		return wire.Value{}, apperr.Usagef("--replace-invalid and --strip-color apply to TEXT and --set, not to a JSON body")
 	case o.body != "":
-		return send.ParseBody("--body", []byte(o.body))
+		return parseBody(a, "--body", []byte(o.body))
 	case o.bodyFile != "":
 		data, err := a.ReadArg(o.bodyFile, wire.MaxPlaintextBytes, fault.InvalidBody)
 		if err != nil {
 			return wire.Value{}, err
 		}
-		return send.ParseBody(sourceName(o.bodyFile), data)
+		return parseBody(a, sourceName(o.bodyFile), data)
 	case sets || len(text) == 0 && o.messageType != config.ProfileText:
 		return memberBody(a, o)
 	case o.messageType != config.ProfileText:
 		return wire.Value{}, apperr.SetHint(apperr.Usagef("a message of type %s has fields, not TEXT", config.ShortType(o.messageType)), "give each field as --set NAME=VALUE, or the whole body with --body or --body-file")
 	}
-	return a.TextBody(text, o.text)
+	return readText(a, text, o.text)
 }
 
 // sourceName names a file argument in an error.

@@ -74,6 +74,9 @@ func runSendBatch(ctx context.Context, a *command.Invocation, args []string, o s
 			lines, err := input.Next(ctx, most)
 			for _, line := range lines {
 				request, err := o.lineRequest(peer, line)
+				if err == nil && !isText(request.Type) {
+					warnOfRounding(a, "line "+strconv.Itoa(line.Number), line.Text)
+				}
 				batch = append(batch, send.BatchLine{Number: line.Number, Request: request, Err: err})
 			}
 			return batch, err

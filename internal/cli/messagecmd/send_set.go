@@ -2,6 +2,7 @@ package messagecmd
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core/fault"
@@ -28,14 +29,42 @@ func memberBody(a *command.Invocation, o sendOptions) (wire.Value, error) {
 // explainMissingFields adds a hint with the --set flags that a body lacks.
 func explainMissingFields(err error, r send.Request) error {
 	mismatch, ok := errors.AsType[*profile.MatchError](err)
-	if !ok || len(mismatch.Missing) == 0 || r.ExactBody {
+	if !ok || r.ExactBody {
 		return err
 	}
-	var flags []string
-	for _, name := range mismatch.Missing {
-		flags = append(flags, "--set "+termtext.Line(strings.TrimPrefix(mismatch.Path+"."+name, "."))+"=VALUE")
+
+	var paths []string
+	for _, each := range append([]*profile.MatchError{mismatch}, mismatch.More...) {
+		if strings.Contains(each.Path, "[") { // --set cannot address an element of an array
+			continue
+		}
+		// Setting the members of a missing object creates it.
+		paths = slices.DeleteFunc(paths, func(path string) bool { return path == each.Path })
+		for _, name := range each.Missing {
+			paths = append(paths, strings.TrimPrefix(each.Path+"."+name, "."))
+		}
 	}
-	return apperr.SetHint(err, "add %s", strings.Join(flags, " "))
+	if len(paths) == 0 {
+		return err
+	}
+	return apperr.SetHint(err, "add --set %s=VALUE", termtext.Line(strings.Join(paths, "=VALUE --set ")))
+}
+
+// setMember is [send.SetMember] with a warning if text is JSON with an integer that is rounded.
+func setMember(a *command.Invocation, body wire.Value, schema *profile.Schema, path, text string) (wire.Value, error) {
+	body, err := send.SetMember(body, schema, path, path, text)
+	if err != nil {
+		return body, err
+	}
+
+	member := body
+	for name := range strings.SplitSeq(path, ".") {
+		member, _ = member.Get(name)
+	}
+	if member.Kind() != wire.String {
+		warnOfRounding(a, path, []byte(text))
+	}
+	return body, nil
 }
 
 // setBody builds a body from --set NAME=VALUE and --set-file NAME=FILE. The schema
@@ -48,7 +77,7 @@ func setBody(a *command.Invocation, schema *profile.Schema, o sendOptions) (wire
 			return body, apperr.Usagef("--set must be NAME=VALUE, not %q", assignment)
 		}
 		var err error
-		if body, err = send.SetMember(body, schema, userinput.Trim(name), userinput.Trim(name), o.text.Clean(text)); err != nil {
+		if body, err = setMember(a, body, schema, userinput.Trim(name), o.text.Clean(text)); err != nil {
 			return body, err
 		}
 	}
@@ -61,7 +90,7 @@ func setBody(a *command.Invocation, schema *profile.Schema, o sendOptions) (wire
 		if err != nil {
 			return body, err
 		}
-		if body, err = send.SetMember(body, schema, userinput.Trim(name), userinput.Trim(name), o.text.Clean(string(text))); err != nil {
+		if body, err = setMember(a, body, schema, userinput.Trim(name), o.text.Clean(string(text))); err != nil {
 			return body, err
 		}
 	}

@@ -40,6 +40,7 @@ unhandled, so the next wait finds it again. An expired message ends no wait.`,
 	f.BoolVar(&o.failEmpty, "fail-empty", false, "exit with 3 instead of 22 if no message arrives in time")
 	a.CompleteOption(c, "from", command.SourceValues)
 	a.CompleteOption(c, "thread", command.ThreadValues)
+	a.CompleteOption(c, "type", command.TypeValues)
 	return a.Leaf(c, 0, 0, []any{view.MessageResult{}}, func(ctx context.Context, _ []string) error { return runWaitMessage(ctx, a, o) })
 }
 

@@ -164,9 +164,9 @@ func (o Observed) profileCause(peer string) Cause {
 	case o.PeerDigest == "" && o.LookedUpSince:
 		return known(ProfileMissing, "this peer has not enabled the profile "+o.Profile, install...)
 	case o.PeerDigest != "" && o.PeerDigest != o.OwnDigest:
-		remove := thePeer.Must("to use yours, the peer must run", "profile", "remove", o.Profile)
+		replace := thePeer.Must("with your manifest, the peer must run", "profile", "install", "--replace", "FILE")
 		return known(ProfileDiffers, "this peer has a different manifest for the profile "+o.Profile,
-			slices.Insert(install, 0, remove)...)
+			slices.Replace(install, 0, 1, replace)...)
 	}
 
 	// The descriptor is older than the peer's last change, or newer than the rejection.
