@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Run the README's exchange with the real program, and draw it as a picture.
+"""Run the exchange of team.md with the real program, and draw it as a picture.
 
     make build && docs/exchange.py    # rewrites docs/exchange.svg
 

@@ -22,7 +22,7 @@ Style = dict[int, str]
 
 CELL_WIDTH, CELL_HEIGHT, MARGIN = 9, 18, 12
 TERMINAL_COLOURS = {"dark": ("#d8dee9", "#1b1e28"), "light": ("#24292f", "#ffffff")}
-README_KEYS = ["G", "k", "Enter", "r", "Thanks. Tag the release, I will watch the dashboards."]
+DEFAULT_KEYS = ["G", "k", "Enter", "r", "Thanks. Tag the release, I will watch the dashboards."]
 
 
 def capture(args: argparse.Namespace, home: str) -> str:
@@ -149,7 +149,7 @@ def main() -> None:
     parser.add_argument("--theme", choices=TERMINAL_COLOURS, default="dark")
     parser.add_argument("--size", default="136x36")
     parser.add_argument("--out", default="docs/tui.png")
-    parser.add_argument("keys", nargs="*", default=README_KEYS)
+    parser.add_argument("keys", nargs="*", default=DEFAULT_KEYS)
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as home:
         screen = capture(args, home)

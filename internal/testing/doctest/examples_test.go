@@ -24,6 +24,8 @@ const startEcho = "docs/scripting.md#scripting"
 // walkthroughs lists the pages whose sh blocks are run. Each line is one shell
 // session in an empty home directory, made of whole pages or page#section.
 var walkthroughs = [][]string{
+	{"README.md"},
+	{"docs/build-an-agent.md"},
 	{"docs/pairing.md"},
 	{"docs/scripting.md"},
 	{startEcho, "docs/troubleshooting.md"},
