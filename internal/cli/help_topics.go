@@ -111,6 +111,7 @@ commands have no variable.`)
 		{"ACE_RELAY_CONFIG", "configuration file of the relay on this machine"},
 		{"ACE_RELAY_...", "a setting of that relay; limits.streams becomes ACE_RELAY_LIMITS_STREAMS"},
 		{"ACE_MESSAGE_ID, ACE_FROM, ...", "set by ace listen --exec for its handler; never read as flags"},
+		{"ACE_DEV_RELAY", "set by ace relay serve --dev --exec, so that its command finds that relay"},
 		{"ACE_AGENT", "act as this named agent; see ace agent --help"},
 		{"ACE_SENDER", "who sends, for the policy: owner, agent or handler; see ace help config"},
 		{"ACE_FORCE_TTY", "treat standard output as a terminal with this many columns"},

@@ -30,6 +30,7 @@ var walkthroughs = [][]string{
 	{"docs/scripting.md"},
 	{startEcho, "docs/troubleshooting.md"},
 	{startEcho, "docs/integrations.md"},
+	{"docs/dev-relay.md"},
 	{"docs/mesh.md"},
 	{startRelay, "docs/identity.md"},
 	{startRelay, "docs/profiles.md"},
