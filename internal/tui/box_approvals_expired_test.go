@@ -50,5 +50,5 @@ func TestCorrectionIsCheckedForSecrets(t *testing.T) {
 	screen.press("w").see("Edit and send").feed(keyOf("ctrl+s"))
 	screen.until("the question", func() bool { return strings.Contains(screen.screen(), "corrected message contains") })
 	screen.press("y").see("No message waits")
-	wantReceived(t, bob, text)
+	wantReceived(t, bob, "npm_"+random)
 }
