@@ -61,7 +61,7 @@ func TestAHoldAndItsExpiryAreAnnouncedOnceWithoutAListener(t *testing.T) {
 	expect("waits")
 	p.Ahead.Store(600)
 	want += "alice: The approval of message " + id + " is overdue. See ace status.\n"
-	expect("expired")
+	expect("overdue")
 	p.Ahead.Store(0)
 
 	// This expiry is recorded, because the relay accepts the clock.
@@ -72,7 +72,7 @@ func TestAHoldAndItsExpiryAreAnnouncedOnceWithoutAListener(t *testing.T) {
 	p.Must("--as", "alice", "outbox", "list")
 	p.Must("--as", "alice", "maintain")
 	want += "alice: Message " + id + " waits for your approval. See ace status.\nalice: The approval of message " + id + " is overdue. See ace status.\n"
-	expect("expired")
+	expect("overdue")
 	p.Must("--as", "alice", "outbox", "approve", id, "--text", "the late answer")
 	if got := p.Must("--as", "alice", "wait", "news", "--jq", ".approved"); got != "1" {
 		t.Errorf("an agent is told of %s approvals", got)
