@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
+	"github.com/ace-toolkit/ace/core/kel"
 	"github.com/ace-toolkit/ace/internal/proto/access"
 	"github.com/ace-toolkit/ace/internal/sys/progress"
 )
@@ -47,8 +47,9 @@ func (n *Node) noteFailures(ctx context.Context, attempts []*attempt) {
 	}
 }
 
-// lookUpRefused asks a relay for the peer whose packet it has refused, and pins the result. It
-// returns "" if the answer says nothing about the cause.
+// lookUpRefused asks a relay for the peer whose packet it has refused. It returns "" if the answer
+// says nothing about the cause. It pins nothing, because new keys would void the held permit, and
+// the outbox would then refuse the next messages while the new permit is on its way.
 func (n *Node) lookUpRefused(ctx context.Context, relay string, p peers.Peer, now int64) access.Note {
 	ctx, cancel := progress.WithTimeout(ctx, refusalLookupTimeout)
 	defer cancel()
@@ -61,20 +62,20 @@ func (n *Node) lookUpRefused(ctx context.Context, relay string, p peers.Peer, no
 		return ""
 	}
 
-	found, err := n.peers.AdoptFound(ctx, p, published, now)
+	served, err := n.peers.VerifySource(p.ID, published, nil, now)
 	if err != nil {
 		return ""
 	}
-	served, err := descriptor.DecodeStored(published.Canonical())
+	outcome, newest, err := kel.Reconcile(p.Pin, served.State())
 	if err != nil {
 		return ""
 	}
 
 	switch {
-	case served.KELEnd() != found.Pin.LastHash():
-		return access.PeerMissing
-	case found.Pin.LastHash() != p.Pin.LastHash():
+	case outcome != kel.Unchanged:
 		return access.NewKeys
+	case served.KELEnd() != newest.LastHash():
+		return access.PeerMissing
 	}
 	return access.PeerServed
 }

@@ -242,13 +242,12 @@ func (o Observer) collectFailures(e *evidence) error {
 		return nil
 	}
 
-	e.Outdated, err = o.isOutdated(*e, attempt)
+	e.Outdated, err = o.isOutdated(e.entry.Peer, attempt)
 	return err
 }
 
 // isOutdated reports whether the way to the peer has changed since an attempt, or has worked.
-func (o Observer) isOutdated(e evidence, attempt store.Attempt) (bool, error) {
-	peer := e.entry.Peer
+func (o Observer) isOutdated(peer string, attempt store.Attempt) (bool, error) {
 	agent, err := storedAgent(o.Tx, peer)
 	if err != nil {
 		return false, err
@@ -260,8 +259,7 @@ func (o Observer) isOutdated(e evidence, attempt store.Attempt) (bool, error) {
 
 	hasLeftRelay := agent != nil && attempt.Relay != "" && !slices.Contains(agent.Relays, attempt.Relay)
 	hasNewPermit := attempt.Code == string(fault.NotPermitted) && attempt.PermitExpiresAt != permit.ExpiresAt
-	hadVoidPermit := slices.ContainsFunc(e.Failures, func(f access.Failure) bool { return f.Note == access.NewKeys })
-	if hasLeftRelay || hasNewPermit || hadVoidPermit {
+	if hasLeftRelay || hasNewPermit {
 		return true, nil
 	}
 	return o.Tx.Observations().AcceptedAfter(peer, attempt)

@@ -42,7 +42,7 @@ func TestStatusWithExpiredKey(t *testing.T) {
 	s.Must("init", "--yes", "--name", "alice", "--relay", "dev")
 	s.Ahead.Store(365 * clitest.Day)
 	out := s.Must("--as", "alice", "status")
-	if !strings.Contains(out, "reachable\tno") || !strings.Contains(out, "the signing key has expired") || !strings.Contains(out, "ace --as alice identity delegate") || strings.Contains(out, "does not answer") {
+	if !strings.Contains(out, "reachable\tno") || !strings.Contains(out, "the signing key has expired") || !strings.Contains(out, "ace identity delegate") || strings.Contains(out, "does not answer") {
 		t.Error(out)
 	}
 	if got := s.Must("--as", "alice", "status", "--jq", "[.reachable, .registered]"); strings.Join(strings.Fields(got), "") != "[false,null]" {

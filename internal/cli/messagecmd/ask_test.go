@@ -92,7 +92,7 @@ func TestAskReportsAHeldQuestionAndItsDenial(t *testing.T) {
 	asking := p.Launch([]string{"ACE_CONFIG=" + p.Write("ask.toml", `policy.rules = [{ do = "ask" }]`)}, "ace", "--as", "alice", "ask", p.Bob, "may I?", "--timeout", "0")
 	var id []string
 	asking.EventuallyLogs("it reports the hold", func() bool {
-		id = regexp.MustCompile(`ace outbox approve (\S+)\n`).FindStringSubmatch(asking.Log.String())
+		id = regexp.MustCompile(`ace --as alice outbox approve (\S+)\n`).FindStringSubmatch(asking.Log.String())
 		return id != nil
 	})
 	p.Must("--as", "alice", "outbox", "deny", id[1])

@@ -28,7 +28,7 @@ func TestStatusIgnoresThePermitsOfAFormerMember(t *testing.T) {
 	}
 }
 
-func TestWhyAdvisesARetryWithANewerPermit(t *testing.T) {
+func TestRefusalBeforeANewerPermitIsNoBlock(t *testing.T) {
 	testsize.Long(t)
 	s := newTeam(t)
 	recoverBob := s.recoverable("bob")
@@ -41,10 +41,7 @@ func TestWhyAdvisesARetryWithANewerPermit(t *testing.T) {
 	for range 3 {
 		s.pull("ann", bob, "cy")
 	}
-	if said := s.omits("blocked", "cy why team/bob"); !strings.Contains(said, "ace outbox retry --all") {
-		t.Fatal(said)
-	}
-	s.run("cy outbox retry --all")
+	s.omits("blocked", "cy why team/bob")
 	s.pull(bob)
 	s.says(0, "hello", bob+" inbox list --json")
 }

@@ -140,6 +140,11 @@ func (f Failure) refusalCause(p parties) Cause {
 		return known(BlockedByPeer, "the relay knows this peer and refused your valid permit, so the peer has probably blocked you",
 			thePeer.May("if that was a mistake, the peer must run", "contact", "unblock", p.self))
 
+	case NewKeys:
+		return known(RenewalDue, "this peer has new keys, so you need a new permit",
+			you.Must("it may be waiting at your relay", "pull"),
+			thePeer.May("otherwise the peer must run", "permit", "renew", p.self))
+
 	case PeerMissing:
 		return Cause{
 			Reasons: missingReasons(),
