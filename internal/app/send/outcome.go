@@ -21,7 +21,8 @@ func Outcome(out core.Outgoing) error {
 	case core.StateRejected:
 		if out.Reason != "" {
 			hint := "send it again to request a new approval"
-			if out.Reason == delivery.ReasonApprovalExpired {
+			lifetimeEnded := out.ExpiresAt != 0 && out.SettledAt >= out.ExpiresAt
+			if out.Reason == delivery.ReasonApprovalExpired && !lifetimeEnded {
 				hint = "the approval is overdue; the owner can still approve it while ace status lists it, so do not queue it again"
 			}
 			return apperr.SetHint(fault.New(fault.NotPermitted, "the message never left this machine: %s", out.Reason), "%s", hint)

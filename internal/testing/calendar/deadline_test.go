@@ -65,3 +65,14 @@ func TestPostExpiresForTheAbsentMember(t *testing.T) {
 	bob.has("lunch?")
 	eve.has()
 }
+
+func TestRetriedMessageKeepsItsTimeOfWriting(t *testing.T) {
+	testsize.Long(t)
+	ann, bob := contacts(t)
+	id := ann.send(bob, "audit", "--expire", "30d")
+
+	ann.on(14, bob, ann, bob) // the first packet has expired, so only the retry arrives
+	if days := bob.look("read", id, "--jq", "(.sent_at - .written_at) / 86400 | round"); days != "14" {
+		t.Errorf("the message was written %s days before it was signed, want 14", days)
+	}
+}
