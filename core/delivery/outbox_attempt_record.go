@@ -130,6 +130,11 @@ func (a *attempt) addToHistory(tx *store.Tx, entry store.OutboxEntry) error {
 		stored.Note = string(a.notes[failure.Relay])
 		failures = append(failures, stored)
 	}
+
+	// A lookup fails before any post, and its Retry-After holds too.
+	if lookup := storedFailure("", a.Err); len(failures) == 0 && lookup.RetryAfter > 0 {
+		failures = append(failures, lookup)
+	}
 	return tx.SetRelayFailures(entry.MessageID, a.number, failures)
 }
 

@@ -117,10 +117,19 @@ func parkUnsent(tx *store.Tx, absence store.AbsentPeer, entry *store.OutboxEntry
 	return tx.SetAbsentPeer(absence)
 }
 
+// resumeCopies makes the copies for a peer due as soon as a relay's Retry-After allows.
+func resumeCopies(tx *store.Tx, absence store.AbsentPeer, now int64) error {
+	at, err := earliestRetry(tx, absence.Peer, now)
+	if err != nil {
+		return err
+	}
+	return tx.ResumeCopies(absence, at)
+}
+
 // resume ends the absence of a peer, and makes its copies due.
 func (n *Node) resume(tx *store.Tx, absence store.AbsentPeer, now int64) error {
 	n.resumed.Add(1)
-	if err := tx.ResumeCopies(absence, now); err != nil {
+	if err := resumeCopies(tx, absence, now); err != nil {
 		return err
 	}
 	return tx.SetAbsentPeer(store.AbsentPeer{Peer: absence.Peer, ResumedAt: now})
@@ -158,7 +167,7 @@ func (n *Node) replaceProbes(tx *store.Tx, now int64) error {
 		if err != nil {
 			return err
 		}
-		if err := tx.ResumeCopies(absence, now); err != nil {
+		if err := resumeCopies(tx, absence, now); err != nil {
 			return err
 		}
 

@@ -151,3 +151,17 @@ func TestSecondKeyChangeIsFollowedAtOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestRetryAfterOfALookupHolds(t *testing.T) {
+	t.Parallel()
+	w, alice, bob := friends(t)
+	id := alice.enqueue(bob, "hello").MessageID
+
+	w.now += 8 * 86400 // the attempt needs a new descriptor
+	w.lookup = &fault.Error{Code: fault.RelayUnavailable, Status: 429, RetryAfter: 30}
+	alice.attemptRefused(id, nil)
+
+	w.lookup = nil
+	bob.moveTo(alice, "https://other.example")
+	alice.wantDueIn(id, 30)
+}

@@ -195,7 +195,7 @@ func (o Observer) collectProfile(e *evidence) error {
 	manifest, _ := o.Profiles.Profile(message.Profile)
 	e.Profile = manifest.ID
 	e.OwnDigest = manifest.Digest
-	e.LookedUpSince = pin.FetchedAt >= e.entry.CreatedAt
+	e.LookedUpSince = pin.FetchedAt > e.entry.CreatedAt
 	for _, listed := range agent.Profiles {
 		if listed.ID == manifest.ID {
 			e.PeerDigest = listed.Digest

@@ -233,7 +233,6 @@ var causeCases = []causeCase{
 		prepare: func(w *causeWorld) {
 			w.installProfile(w.peer, "2000")
 			w.installProfile(w.you, "4096")
-			w.setClock(10) // your last lookup is older than the message
 		},
 		produce: (*causeWorld).awaitRejection,
 		unaware: []string{"ask"},
@@ -318,6 +317,7 @@ func (w *causeWorld) installProfile(p party, maxLength string) {
 func (w *causeWorld) awaitRejection() {
 	w.you.Must("outbox", "retry", w.id)
 	w.exchange()
+	w.advance(10) // the next lookup is newer than the message
 }
 
 // explained returns the cause in the result of a command, or nil.
@@ -541,4 +541,30 @@ func TestAbsentMemberDoesNotHideWhoHasTheQuestion(t *testing.T) {
 	causeCase{}.check(t, "status", p.Must("--as", "alice", "status"))
 	p.Must("--as", "bob", "pull")
 	p.Says(apperr.ExitOK, "@bob ready?", "--as", "bob", "room", "read", "team")
+}
+
+// The member's receipts end its absence, but not the Retry-After of its full queue.
+func TestRetryAfterHoldsForAParkedCopy(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	w := newCauseWorld(t, 0)
+	w.peer.Must("join", "--yes", "--no-wait", w.you.Must("room", "create", "team", "--yes", "--no-wait", "--invite", "1"))
+	w.exchange()
+	w.exchange()
+	w.site.admin("relay", "quota", "set", w.peer.id, "--entries", "3", "--bytes", "1MiB")
+	w.fillQueue()
+	w.you.Must("send", "team", "the probe")
+	w.id = w.you.Must("send", "team", "parked", "--jq", ".message_id")
+
+	w.advance(-120) // a slow test must not outlast the pause
+	w.exchange()
+	if state := w.state(); state != "queued" {
+		t.Errorf("during the pause, the post is %s", state)
+	}
+
+	w.advance(600)
+	w.exchange()
+	if state := w.state(); state != "delivered" {
+		t.Errorf("after the pause, the post is %s", state)
+	}
 }

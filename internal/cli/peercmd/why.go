@@ -32,7 +32,7 @@ func NewWhyCmd(a *command.Invocation) *cobra.Command {
 		Short:             "Explain whether you and a peer can reach each other",
 		Long: `Explain whether messages can get from you to a peer and back, and what to do if
 not. The command looks the peer up, which pins it, and then checks your own
-relays, records and policy. If what it sees allows several causes, it lists them.`,
+relays, records and policy. If several causes are possible, it lists them.`,
 		Example: "  ace why bob",
 	}
 	c.Flags().BoolVar(&offline, "offline", false, "do not contact any relay")
