@@ -92,6 +92,7 @@ type host struct {
 	keptUp     int64                       // time of the last upkeep after the faults stopped
 	inviting   bool                        // the owner invites a peer in this step
 	deciding   bool                        // the owner decides about peers in this step
+	refused    map[[2]string]bool          // by relay and peer: an attempt got not_permitted, and no lookup has followed
 	lookups    map[string]*kel.State       // the last log that a lookup returned in this step, by ACE ID
 	posting    map[string]bool             // messages with an attempt in flight
 	receipted  map[string]bool             // by message ID: its last receipt was sent or permanently rejected
@@ -118,6 +119,7 @@ func (w *world) addHost(n int, s stageHost) {
 	h := &host{
 		w: w, n: n, name: names[n], shape: shapes[w.plan.shape].hosts[n], root: s.root, next: s.next, vault: s.vault,
 		gate: newGate(), logs: map[string]bool{}, forgot: map[string]bool{}, requested: map[string]bool{}, issued: map[string][][]byte{},
+		refused: map[[2]string]bool{},
 		lookups: map[string]*kel.State{}, posting: map[string]bool{}, receipted: map[string]bool{}, routeless: map[string]bool{}, retryAfter: map[nthAttempt]int64{},
 		dir: filepath.Join(w.dir, names[n]), disk: &disk{},
 		shown: map[entryID]wire.Value{}, fetches: map[entryID]int{}, asked: map[string]bool{}, blocked: map[string]bool{},

@@ -166,11 +166,21 @@ func (h *host) answered(c *call, res *http.Response, err error) {
 	if c.again { // the delay follows only one of the responses
 		delete(h.retryAfter, nthAttempt{c.message, c.attempt})
 	}
-	if peer, found := strings.CutPrefix(c.url.Path, "/v1/descriptor/"); found && err == nil && c.method == http.MethodGet {
-		if ok {
+	if c.message != "" && bytes.Contains(body, []byte(`"not_permitted"`)) {
+		h.refused[[2]string{c.to.name(), c.peer}] = true
+	}
+
+	if peer, found := strings.CutPrefix(c.url.Path, "/v1/descriptor/"); found && c.method == http.MethodGet {
+		// The one lookup that explains a refusal is no refresh, so it pins nothing.
+		way := [2]string{c.to.name(), peer}
+		if ok && !h.refused[way] {
 			h.learned(peer, body)
 		}
-		h.noteRoute(peer, res.StatusCode, body)
+		delete(h.refused, way)
+
+		if err == nil {
+			h.noteRoute(peer, res.StatusCode, body)
+		}
 	}
 }
 
