@@ -69,6 +69,8 @@ func (n *Node) RefreshDue(ctx context.Context, peer string, now int64) (due bool
 	}
 
 	err = n.store.View(ctx, func(tx *store.Tx) error {
+		// A refresh follows a new signing key, a lost prekey or an unsent reply.
+		// A renewal replaces an ageing permit or repeats an unanswered request.
 		needed, err := tx.ContactDueARefresh(peer, n.peers.Delegation(), now)
 		if err != nil {
 			return err

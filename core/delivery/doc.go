@@ -6,9 +6,9 @@
 // or pass the entries of a stream to [Node.ReceivePage]. [Node.SendRequest] requests
 // contact, and [Node.AcceptRequest] and [Node.RejectRequest] answer a request.
 //
-// A [Node] keeps its state in the store. In memory it has only caches of stored rows.
-// It reaches the network only through [Net], and
-// never inside a transaction.
+// A [Node] keeps its state in the store. In memory it has only settings, caches and the
+// times of recent requests. It reaches relays through [Net], and the mesh through [Links]
+// and Config.Unposted. It never uses the network inside a transaction.
 //
 // # Reading order
 //
@@ -35,7 +35,8 @@
 //     round.post in outbox_round.go passes the packets to core/internal/route.
 //
 // outbox_attempt_record.go stores the result. outbox_state.go has the retry schedule and
-// expiry, and outbox_receipt.go settles a message when its receipt arrives. outbox_wake.go
+// expiry, and outbox_receipt.go decides what a receipt does to its message. processReceipt in
+// receive_deliver.go stores that outcome and commits the profile's rules. outbox_wake.go
 // makes a message due early when the cause of its failure has ended.
 //
 // # Receiving
@@ -55,7 +56,13 @@
 //  9. Deduplicate: deduplicate in receive_deliver.go, which uses [SeenStore].
 //  10. Apply the rules and commit: processContent in receive_deliver.go, and receive_rules.go.
 //  11. Send the receipt and acknowledge: batch.answer in receive_page.go and sendReceipts in
-//     receive_receipt.go; receive_window.go tracks how far the inbox may be acknowledged.
+//     receive_receipt.go; receive_window.go tracks how far the inbox may be acknowledged,
+//     and processPage in receive_pull.go acknowledges it.
+//
+// Before step 3, followRecovery in receive_recovered.go follows a sender that has recovered
+// its identity. Steps 9 and 10 run in the transaction of commit in receive_steps.go, which
+// first applies the rules for peer prekeys. countFetch in receive_pull.go quarantines an
+// entry that has been retried too often.
 //
 // A packet that no pin authenticates takes the order of receiveCandidate, as a contact
 // candidate (receive_contact.go) or a recovery candidate (receive_recovery.go).

@@ -241,7 +241,9 @@ func setBack(tx *store.Tx, f store.File, hopeless *[]string) error {
 	return tx.SaveFile(f)
 }
 
-// endTransfer rejects a file's message with the code that the peer gave for one part.
+// endTransfer rejects a file's message. code is the peer's answer to a part or a sync, or
+// [file.PartsLost] if the sender gives up. The store deletes the flights of a settled
+// message, so no later answer reaches this function.
 func (in *incoming) endTransfer(tx *store.Tx, id, code string) error {
 	entry, err := findEntry(tx, id)
 	if err != nil {

@@ -86,8 +86,11 @@ func (in *incoming) searchForRecovery(ctx context.Context) {
 		return
 	}
 
-	directory, jobs := in.n.peers, in.jobs
-	from, now := in.packet.From, in.now
+	directory := in.n.peers
+	jobs := in.jobs
+	from := in.packet.From
+	now := in.now
+
 	if !directory.ClaimSearch(from, now) {
 		return
 	}
