@@ -32,7 +32,7 @@ type installResult struct {
 func checkReplacement(id string, requested bool) error {
 	conflict := fault.New(fault.InvalidArgument, "another manifest with the ID %s is installed", id)
 	if _, bundled := config.Official().Profile(id); bundled {
-		return apperr.SetHint(conflict, "that profile comes with ace and cannot be replaced; give yours another ID")
+		return apperr.SetHint(conflict, "that profile comes with ace, so it cannot be replaced; give yours another ID")
 	}
 	if !requested {
 		return apperr.SetHint(conflict, "to replace it and keep your rules, add --replace")

@@ -137,7 +137,7 @@ func missingReasons() []Reason {
 func (f Failure) refusalCause(p parties) Cause {
 	switch f.Note {
 	case PeerServed:
-		return known(BlockedByPeer, "the relay knows this peer and refused your valid permit, so the peer has probably blocked you",
+		return known(BlockedByPeer, "the relay knows this peer and refused you although your contact is valid, so the peer has probably blocked you",
 			thePeer.May("if that was a mistake, the peer must run", "contact", "unblock", p.self))
 
 	case NewKeys:
