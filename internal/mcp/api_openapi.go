@@ -56,7 +56,7 @@ func reference(name string) object { return object{"$ref": "#/components/schemas
 func scopeSentence(s token.Scope) string { return " Needs the scope " + string(s) + "." }
 
 func toolOperation(t tool) object {
-	about := t.about
+	about := addSentences(t.about, t.details)
 	for _, a := range t.actions {
 		if len(t.actions) > 1 {
 			about += "\n- " + a.name + ": " + a.about + "."
@@ -95,7 +95,7 @@ func binaryContent() object {
 
 func queryParameters(parameters []parameter) (list []object) {
 	for _, p := range parameters {
-		list = append(list, object{"name": p.name, "in": "query", "required": p.required, "description": p.about, "schema": p.schema()})
+		list = append(list, object{"name": p.name, "in": "query", "required": p.required, "description": p.description(), "schema": p.schema()})
 	}
 	return list
 }

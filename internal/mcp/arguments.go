@@ -18,6 +18,7 @@ import (
 // clients get and the check of a value.
 type parameter struct {
 	name, about string
+	details     []clause // the sentences after about
 	kind        wire.Kind
 	required    bool
 	least, most int         // bounds of an integer; most also limits a string or a list
@@ -50,6 +51,26 @@ func required(p parameter) parameter {
 	return p
 }
 
+// see adds a sentence that refers to a tool.
+func (p parameter) see(format string, tool toolRef) parameter {
+	p.details = []clause{say(format, tool)}
+	return p
+}
+
+func (p parameter) description() string { return addSentences(p.about, p.details) }
+
+// invalid returns the error for a bad value. Its hint is the description.
+func (p parameter) invalid(format string, args ...any) error {
+	clauses := slices.Clone(p.details)
+	if p.about != "" || len(clauses) == 0 {
+		clauses = slices.Insert(clauses, 0, clause{text: p.about})
+	}
+	clauses[0].text = p.name + ": " + clauses[0].text
+
+	parts := &hintParts{error: fault.New(fault.InvalidArgument, format, args...), clauses: clauses, separator: " "}
+	return parts.hinted()
+}
+
 // schemaOf returns the JSON Schema of an object with the given members.
 func schemaOf(parameters []parameter) object {
 	properties, needed := object{}, []string{}
@@ -65,17 +86,17 @@ func schemaOf(parameters []parameter) object {
 func (p parameter) schema() object {
 	switch {
 	case p.choices != nil:
-		return object{"description": p.about, "type": "string", "enum": p.choices}
+		return object{"description": p.description(), "type": "string", "enum": p.choices}
 	case p.kind == wire.String:
-		return object{"description": p.about, "type": "string", "maxLength": p.most}
+		return object{"description": p.description(), "type": "string", "maxLength": p.most}
 	case p.kind == wire.Number:
-		return object{"description": p.about, "type": "integer", "minimum": p.least, "maximum": p.most}
+		return object{"description": p.description(), "type": "integer", "minimum": p.least, "maximum": p.most}
 	case p.kind == wire.Bool:
-		return object{"description": p.about, "type": "boolean"}
+		return object{"description": p.description(), "type": "boolean"}
 	case p.kind == wire.Array:
-		return object{"description": p.about, "type": "array", "maxItems": p.most, "items": schemaOf(p.items)}
+		return object{"description": p.description(), "type": "array", "maxItems": p.most, "items": schemaOf(p.items)}
 	}
-	return object{"description": p.about, "type": "object"}
+	return object{"description": p.description(), "type": "object"}
 }
 
 // accepts reports whether v is valid, and describes the valid values.
@@ -187,9 +208,9 @@ func (p parameter) check(prefix string, in arguments) error {
 	case !in.has(p.name) && !p.required:
 		return nil
 	case !in.has(p.name):
-		return badArgument(p.name+": "+p.about, "%s%s is missing; it must be %s", prefix, p.name, valid)
+		return p.invalid("%s%s is missing; it must be %s", prefix, p.name, valid)
 	case !ok:
-		return badArgument(p.name+": "+p.about, "%s%s must be %s", prefix, p.name, valid)
+		return p.invalid("%s%s must be %s", prefix, p.name, valid)
 	}
 	for i, item := range v.Items() {
 		if err := checkObject(fmt.Sprintf("%s[%d].", p.name, i), item, p.items); err != nil {

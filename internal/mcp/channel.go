@@ -36,9 +36,6 @@ const (
 	maxQuoteBytes = 1000
 )
 
-const channelInstructions = `
-A <channel> event from this server tells you that the mailbox has news. Read it with the tool that the event names, and reply with ace_send.`
-
 // notice is the params of a channel notification. Claude Code drops a key of Meta that
 // has other characters than letters, digits and underscores.
 type notice struct {
@@ -71,7 +68,6 @@ func newChannel(s *Server, out io.Writer) *channel {
 
 // declare announces the channel to the client.
 func (ch *channel) declare(o *sdk.ServerOptions) {
-	o.Instructions += channelInstructions
 	o.Capabilities.Experimental = map[string]any{channelCapability: object{}}
 	o.SupportedProtocolVersions = slices.DeleteFunc(sdk.SupportedProtocolVersions(), func(v string) bool { return v >= firstVersionWithoutChannels })
 	initialized := sync.OnceFunc(func() { close(ch.ready) })

@@ -112,7 +112,12 @@ func ruleKey(t tool, a action) string { return strings.TrimSpace(t.name + " " + 
 var errConfined = errors.New("this token is confined to one conversation")
 
 func refuseConfined(hint, format string, args ...any) error {
-	return apperr.SetHint(fault.Wrap(fault.NotPermitted, fmt.Errorf("%w, so %s", errConfined, fmt.Sprintf(format, args...))), "%s", hint)
+	return apperr.SetHint(confinedError(format, args...), "%s", hint)
+}
+
+// confinedError is refuseConfined without a hint.
+func confinedError(format string, args ...any) error {
+	return fault.Wrap(fault.NotPermitted, fmt.Errorf("%w, so %s", errConfined, fmt.Sprintf(format, args...)))
 }
 
 const unconfinedHint = "ask the owner for a token without --only"

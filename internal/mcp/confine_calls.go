@@ -12,7 +12,6 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
-	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/view"
@@ -75,7 +74,8 @@ func (c *call) namesOnly(ctx context.Context, typed string) bool {
 }
 
 func (c *call) errOutside(argument string) error {
-	return refuseConfined("use "+c.caller.Only+"; ace_identity shows its name", "%s must name that conversation", argument)
+	return setHint(confinedError("%s must name that conversation", argument),
+		say("use %s", c.caller.Only), say("%s shows its name", aceIdentity))
 }
 
 // pin replaces an argument, which is absent or names the caller's conversation, with its ID.
@@ -92,7 +92,7 @@ func errNoMessage(ctx context.Context, argument string) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return badArgument("use a messageId that ace_inbox or ace_outbox has returned", "%s does not name one message of this token's conversation", argument)
+	return badCall(say("use a messageId that %s or %s has returned", aceInbox, aceOutbox), "%s does not name one message of this token's conversation", argument)
 }
 
 // receivedHere finds a received message of the caller's conversation. from may be "".
@@ -312,7 +312,7 @@ func (c *call) confineOutbox(ctx context.Context, run runner) (result, error) {
 
 func (c *call) confineEntry(ctx context.Context, run runner) (result, error) {
 	if !c.args.has("messageId") {
-		return result{}, refuseConfined("add the messageId that ace_send returned", "it must name one message")
+		return result{}, setHint(confinedError("it must name one message"), say("add the messageId that %s returned", aceSend))
 	}
 	out, err := c.entry(ctx)
 	if err != nil || !c.isQueuedHere(out) {
@@ -351,7 +351,7 @@ func (c *call) confineDownload(ctx context.Context, run runner) (result, error) 
 		return result{}, err
 	}
 	if !c.pinFile(ctx, "peer") {
-		return result{}, apperr.SetHint(fault.Wrap(fault.InvalidArgument, errNoFile), "use the messageId of a file that ace_inbox has returned")
+		return result{}, setHint(fault.Wrap(fault.InvalidArgument, errNoFile), say("use the messageId of a file that %s has returned", aceInbox))
 	}
 	return run(c, ctx)
 }

@@ -19,16 +19,19 @@ const maxPath = 4096
 // filesTool exists only if the owner has named a folder.
 func filesTool() tool {
 	return tool{
-		name:  "ace_files",
-		about: "Send and save files inside the filesFolder of ace_identity. A file is a message of type " + file.ID + ".",
+		name: "ace_files",
+		details: []clause{
+			say("Send and save files inside the filesFolder of %s.", aceIdentity),
+			say("A file is a message of type %s.", file.ID),
+		},
 		parameters: []parameter{
 			text("path", maxPath, "Relative to the folder. For save, the default is the sender's name."),
 			text("peer", maxTarget, "The recipient or sender."),
 			text("caption", file.MaxCaption, "For send."),
-			text("threadId", maxName, "As in ace_send."),
-			text("idempotencyKey", maxName, "As in ace_send."),
-			integer("waitSeconds", 0, 55, "As in ace_send."),
-			text("messageId", maxName, "From ace_inbox."),
+			text("threadId", maxName, "").see("As in %s.", aceSend),
+			text("idempotencyKey", maxName, "").see("As in %s.", aceSend),
+			integer("waitSeconds", 0, 55, "").see("As in %s.", aceSend),
+			text("messageId", maxName, "").see("From %s.", aceInbox),
 		},
 		actions: []action{
 			{"send", token.Send, (*call).sendFile, []string{"peer", "path"}, "send path to peer"},
@@ -109,7 +112,7 @@ func (c *call) receivedFile(ctx context.Context, sender string) (f core.File, er
 		err = fault.New(fault.InvalidArgument, "message %s is not a file", m.MessageID)
 	}
 	if err != nil {
-		return f, apperr.DefaultHint(err, "use the messageId of a message of type %s from ace_inbox, and its sender as %s", file.ID, sender)
+		return f, defaultHint(err, say("use the messageId of a message of type %s from %s, and its sender as %s", file.ID, aceInbox, sender))
 	}
 	info, err := file.Decode(m.Body)
 	return core.File{Info: info, MessageID: m.MessageID, Peer: m.Peer.ID}, err
@@ -120,5 +123,5 @@ func (c *call) errFileAsMessage() error {
 	if c.options.Files == "" {
 		return apperr.SetHint(fault.New(fault.NotPermitted, "sending files is turned off"), "ask the owner to start ace mcp with --files FOLDER; with ace api serve, POST the content to "+filesPath)
 	}
-	return badArgument("use the action send of ace_files", "ace_send cannot send a file")
+	return badCall(say("use %s", aceFiles.withAction("send")), "ace_send cannot send a file")
 }

@@ -33,19 +33,3 @@ func TestWhichSessionsRun(t *testing.T) {
 		}
 	}
 }
-
-func TestTextNamesOnlyWhatIsOffered(t *testing.T) {
-	o := offer{"ace_send": {"send"}, "ace_network": {"peers"}}
-	for text, want := range map[string]string{
-		"Send it. Start with ace_identity. Use ace_send.\nBe brief.":         "Send it. Use ace_send.\nBe brief.",
-		"nothing was queued; use the action connect of ace_network":          "nothing was queued",
-		"call ace_identity; wait with the action peers of ace_network":       "wait with the action peers of ace_network",
-		"Such as ace:text:1. ace_identity lists the types.":                  "Such as ace:text:1.",
-		"It is queued; see ace_outbox. Do not repeat it.":                    "It is queued. Do not repeat it.",
-		"use ace_inbox, or a token that starts with ace_mcp_; then ace_send": "then ace_send",
-	} {
-		if got := o.filter(text); got != want {
-			t.Errorf("%q gives %q", text, got)
-		}
-	}
-}

@@ -33,6 +33,12 @@ func (c *call) identity(ctx context.Context) (result, error) {
 	if status.UsableUntil != 0 && status.UsableUntil-c.session.Now() < app.KeyEndsSoon {
 		members["warning"] = "messaging stops when the signing key expires at keyExpiresAt; ask the owner to run ace identity delegate"
 	}
+	for _, finding := range status.Findings {
+		if finding.Code == "handle" && c.caller.Only == "" {
+			members["handleWarning"] = finding.Message + "; tell the owner"
+		}
+	}
+
 	profiles := []object{}
 	for _, p := range enabled {
 		types := []string{}
@@ -48,7 +54,7 @@ func (c *call) identity(ctx context.Context) (result, error) {
 		profiles = append(profiles, object{"id": p.ID, "types": types})
 	}
 	if wanted != "" && members["bodySchema"] == nil {
-		return result{}, badArgument("call ace_identity without arguments to list the types", "no enabled profile has the type %.80q", wanted)
+		return result{}, badCall(say("call %s without arguments to list the types", aceIdentity), "no enabled profile has the type %.80q", wanted)
 	}
 	members["profiles"] = profiles
 	members["agents"], err = c.otherAgents(ctx)

@@ -6,7 +6,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/ace-toolkit/ace/core/fault"
-	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/news"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
@@ -120,7 +119,7 @@ func (c *call) findMessage(ctx context.Context, peer string) (mailbox.Message, e
 		}
 	}
 	if err != nil {
-		return mailbox.Message{}, apperr.DefaultHint(err, "use messageId and from of a message that ace_inbox returned")
+		return mailbox.Message{}, defaultHint(err, say("use messageId and from of a message that %s returned", aceInbox))
 	}
 	return asInboxEntry(m), nil
 }
@@ -167,7 +166,7 @@ func (c *call) ack(ctx context.Context) (result, error) {
 	}
 	if err := c.news.MarkHandled(ctx, messages); err != nil {
 		c.peer, c.messageID = "", "" // they may be any text
-		err = apperr.DefaultHint(err, "nothing was marked; copy from and messageId from a result of ace_inbox")
+		err = defaultHint(err, say("nothing was marked"), say("copy from and messageId from a result of %s", aceInbox))
 		for _, m := range messages {
 			err = c.explainWithdrawn(ctx, err, m.MessageID)
 		}

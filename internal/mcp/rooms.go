@@ -13,9 +13,12 @@ import (
 func roomsTool() tool {
 	needsRoom, needsPeer := []string{"room"}, []string{"room", "peer"}
 	return tool{
-		name: "ace_rooms",
-		about: "Rooms are shared conversations. A room's name works as to in ace_send and ace_ask, and as from in ace_inbox, whose action conversation is the transcript. " +
-			"A post wakes agents only if it answers them or has @MEMBER or @all.",
+		name:  "ace_rooms",
+		about: "Rooms are shared conversations.",
+		details: []clause{
+			say("A room's name works as to in %s and %s, and as from in %s, whose action conversation is the transcript.", aceSend, aceAsk, aceInbox),
+			say("A post wakes agents only if it answers them or has @MEMBER or @all."),
+		},
 		parameters: []parameter{
 			text("room", maxName, "Its name or ID."),
 			text("peer", maxTarget, "A contact or member."),

@@ -173,21 +173,22 @@ func (c *call) sendError(ctx context.Context, err error) error {
 		return apperr.SetHint(err, "tell the owner; do not look for another way to deliver the message")
 	case isAmbiguous:
 		return &candidatesError{
-			apperr.SetHint(err, "nothing was queued; only the last candidate can be answered, so read it here or with ace_threads, and add its reference to the body only if you mean those terms"),
+			setHint(err, say("nothing was queued"),
+				say("only the last candidate can be answered, so read it here or with %s, and add its reference to the body only if you mean those terms", aceThreads)),
 			c.describeCandidates(ambiguous.Candidates),
 		}
 	case errors.Is(err, fault.UnknownPeer) && c.peer == c.endpoint.ACEID():
-		return apperr.SetHint(err, "nothing was delivered; address one of the agents that ace_identity lists as +NAME")
+		return setHint(err, say("nothing was delivered"), say("address one of the agents that %s lists as +NAME", aceIdentity))
 	case errors.Is(err, fault.InvalidBody):
-		return apperr.DefaultHint(err, "call ace_identity with this type to get the schema of its body")
+		return defaultHint(err, say("call %s with this type to get the schema of its body", aceIdentity))
 	case errors.Is(err, delivery.ErrPeerLacksFiles):
 		return err // its hint is a step for the peer
 	case errors.Is(err, fault.UnsupportedSchema):
-		return apperr.SetHint(err, "use a type that both sides have: ace_identity lists yours, and the action lookup of ace_network lists the peer's profiles")
+		return setHint(err, say("use a type that both sides have: %s lists yours, and %s lists the peer's profiles", aceIdentity, aceNetwork.withAction("lookup")))
 	case errors.Is(err, task.StaleVersion), errors.Is(err, task.BadReference), errors.Is(err, task.WrongRole), errors.Is(err, task.TransitionNotAllowed): // trades have the same codes
-		return apperr.SetHint(err, "call ace_threads with the threadId to read the thread and see what can come next")
+		return setHint(err, say("call %s with the threadId to read the thread and see what can come next", aceThreads))
 	case errors.Is(err, fault.ThreadBusy):
-		return apperr.SetHint(err, "wait for the pendingMessageId of ace_threads: call ace_outbox with the action list, that messageId and waitSeconds")
+		return setHint(err, say("wait for the pendingMessageId of %s: call %s with the action list, that messageId and waitSeconds", aceThreads, aceOutbox))
 	}
 	return c.contactError(ctx, err)
 }
@@ -205,9 +206,9 @@ func (c *call) contactError(ctx context.Context, err error) error {
 	case d.Queues, app.RefusedByPolicy(err):
 		return err
 	case d.Reason == access.NoContact, d.Reason == access.RequestUnsent:
-		return apperr.SetHint(err, "ask for contact with the action connect of ace_network, and give waitSeconds to wait for the answer")
+		return setHint(err, say("ask for contact with %s, and give waitSeconds to wait for the answer", aceNetwork.withAction("connect")))
 	case d.Reason == access.RequestSent:
-		return apperr.SetHint(err, "the peer has not answered yet; wait with the action peers of ace_network, peer and waitSeconds")
+		return setHint(err, say("the peer has not answered yet"), say("wait with %s, peer and waitSeconds", aceNetwork.withAction("peers")))
 	default:
 		return apperr.Advise(err, c.reader(), c.peers.Steps(ctx, d))
 	}

@@ -15,6 +15,7 @@ import (
 // tool is an MCP tool. If it has several actions, the argument "action" selects one.
 type tool struct {
 	name, about   string
+	details       []clause // the sentences after about
 	parameters    []parameter
 	actions       []action
 	defaultAction string // "" if the caller must name one
@@ -86,8 +87,8 @@ func tools() []tool {
 			"To answer an offer, invoice or proposal, name the one that you read in the body.",
 		parameters: []parameter{
 			required(text("to", maxTarget, "A room, or a peer: "+targetForms+". PEER+NAME is one of its agents, +NAME one of your owner's.")),
-			required(text("type", maxName, "Such as ace:text:1. ace_identity lists the types.")),
-			required(document("body", `For ace:text:1 it is {"message": "..."}. ace_identity has the schemas.`)),
+			required(text("type", maxName, "Such as ace:text:1.").see("%s lists the types.", aceIdentity)),
+			required(document("body", `For ace:text:1 it is {"message": "..."}.`).see("%s has the schemas.", aceIdentity)),
 			text("threadId", maxName, "The thread to continue. Omit it to open a trade or task."),
 			text("replyTo", maxName, "The messageId that this answers: acks it and continues its thread. All members see a reply to a post."),
 			boolean("private", "Reply only to the post's author."),
@@ -125,7 +126,7 @@ func tools() []tool {
 		about: "Follow your outgoing messages.",
 		parameters: []parameter{
 			choice("status", "For list: only this status.", statusPending, "delivered", "rejected", "expired", "abandoned"),
-			text("messageId", maxName, "From ace_send."),
+			text("messageId", maxName, "").see("From %s.", aceSend),
 			wait("list has an entry, or messageId reaches waitFor"),
 			choice("waitFor", "The outcome (default), or the owner's decision.", "outcome", "approval"),
 			bodies, cursor, limit, maxBytes,
@@ -165,7 +166,7 @@ func (t tool) parametersFor(actions []action) []parameter {
 
 // describe returns the tool as a client sees it when it offers the given actions.
 func (t tool) describe(actions []action) *sdk.Tool {
-	about, readOnly := t.about, true
+	about, readOnly := addSentences(t.about, t.details), true
 	for _, a := range actions {
 		if a.about != "" {
 			about += "\n- " + a.name + ": " + a.about
@@ -186,7 +187,7 @@ func (t tool) parse(raw []byte) (action, arguments, error) {
 	a := t.actions[slices.IndexFunc(t.actions, func(a action) bool { return a.name == name })]
 	for _, p := range t.parameters {
 		if slices.Contains(a.needs, p.name) && !args.has(p.name) {
-			return action{}, args, badArgument(p.name+": "+p.about, "the action %s needs the argument %s", a.name, p.name)
+			return action{}, args, p.invalid("the action %s needs the argument %s", a.name, p.name)
 		}
 	}
 	return a, args, nil
