@@ -366,7 +366,8 @@ func TestMemberNames(t *testing.T) {
 				base = base.Elem()
 			}
 			isTime := base.Kind() == reflect.Int64 && !slices.Contains(quantities, m.Name) && !slices.Contains(meshQuantities, m.Name)
-			if strings.HasSuffix(m.Name, "_at") != isTime && m.Name != "at" && m.Name != "since" {
+			namesTime := strings.HasSuffix(m.Name, "_at") || m.Name == "valid_until"
+			if namesTime != isTime && m.Name != "at" && m.Name != "since" {
 				t.Errorf("%s: member %s is %s", command, m.Name, base)
 			}
 			own := command == "ace outbox show" && m.Name == "body" || strings.HasPrefix(command, "ace relay ") && m.Name == "note" // the operator's
