@@ -94,13 +94,14 @@ func listUndelivered(ctx context.Context, s *app.Session) (list []undelivered) {
 	return list
 }
 
-func sayUndelivered(list []undelivered, say func(format string, args ...any)) {
+// sayUndelivered writes to standard error, because scripts compare the output with "nothing new".
+func sayUndelivered(a *command.Invocation, list []undelivered) {
 	for i, u := range list {
 		if i == maxUndelivered {
-			say("messages to %s are not delivered either: ace outbox list", view.Count(len(list)-i, "more peer"))
+			a.Say("messages to %s are not delivered either: ace outbox list", view.Count(len(list)-i, "more peer"))
 			return
 		}
-		say("not delivered to %s: %s", termtext.Line(u.name), u.Cause.Summary)
+		a.Say("not delivered to %s: %s", termtext.Line(u.name), u.Cause.Summary)
 	}
 }
 
@@ -148,7 +149,6 @@ func (r pullResult) Render(p *view.Page) {
 	if r.Relayed > 0 {
 		p.Line("%s relayed", view.Count(r.Relayed, "queued message"))
 	}
-	sayUndelivered(r.Undelivered, p.Line)
 	if r.Held {
 		p.Line("stopped early: the inbox has no room for more messages")
 	}
@@ -194,8 +194,12 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 	for code := range refusals {
 		a.Warn("refused one or more files (%s); %s", code, files.RefusedFileHint(code))
 	}
+
+	delayed := listUndelivered(ctx, s)
+	if !a.Flags.JSON {
+		defer sayUndelivered(a, delayed)
+	}
 	if err != nil {
-		sayUndelivered(listUndelivered(ctx, s), a.Say)
 		return err
 	}
 	contacts := []view.ContactResult{}
@@ -212,7 +216,7 @@ func runPull(ctx context.Context, a *command.Invocation, most int) error {
 		ContactRequests: r.ContactRequests, Contacts: contacts, Dropped: r.Dropped, Rejected: r.Rejected, Quarantined: r.Quarantined, Withheld: r.Withheld,
 		ReceiptsGivenUp: r.ReceiptsGivenUp, Relayed: r.Relayed, Held: r.Held, Retrying: r.Retrying, FilePackets: r.FilePackets,
 		AskedAgain: r.AskedAgain, RoomNotices: roomNotices, shown: shown,
-		Undelivered: listUndelivered(ctx, s),
+		Undelivered: delayed,
 		Absence:     absence, OtherInstallation: s.OtherInstallation(ctx) != "",
 	})
 	if err == nil && absence != "" {
