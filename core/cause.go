@@ -18,7 +18,7 @@ func (e *Endpoint) CauseOf(ctx context.Context, out Outgoing) (cause access.Caus
 		MessageID:  out.MessageID,
 		Peer:       out.To,
 		Type:       out.Type,
-		CreatedAt:  out.QueuedAt,
+		SettledAt:  out.SettledAt,
 		State:      out.State,
 		Attempts:   out.Attempts,
 		LastError:  out.LastError,

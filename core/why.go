@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/internal/diagnosis"
@@ -83,6 +84,7 @@ const (
 	WhyClosedToStrangers = ReasonCode(diagnosis.ClosedToStrangers) // the peer is a stranger and may not request contact
 	WhyRelayState        = ReasonCode(diagnosis.RelayState)        // Relay, of the receiving side, is in the state Detail; see [RelayStatus.State]
 	WhyNeighbours        = ReasonCode(diagnosis.Neighbours)        // both directions: Count mesh neighbours may forward what no relay takes
+	WhyReceiptRefused    = ReasonCode(diagnosis.ReceiptRefused)    // the peer's relay refused the last receipt
 	WhyFilesRefused      = ReasonCode(diagnosis.FilesRefused)      // files were refused for a limit that still applies
 	WhyBodyLimit         = ReasonCode(diagnosis.BodyLimit)         // a proxy at Relay refuses the parts of files as too large
 	WhyPolicyAsks        = ReasonCode(diagnosis.PolicyAsks)        // Rule requires approval to send Types
@@ -120,10 +122,12 @@ func (e *Endpoint) Why(ctx context.Context, aceID string, o WhyOptions) (Why, er
 		return Why{}, err
 	}
 
-	isRefused := y.Cause.Allows(access.PeerUnpublished, access.BlockedByPeer, access.OwnSuspended)
+	// Only the lookups of this call count. The cause of an earlier refusal may have ended unnoticed.
+	peerIsMissing := errors.Is(question.LookupErr, fault.UnknownPeer) && y.Cause.Allows(access.PeerUnpublished)
+	selfIsMissing := !o.Offline && y.Cause.Allows(access.OwnSuspended)
 	return Why{
 		ACEID: aceID, Name: y.Name, State: string(y.State), Out: y.Out, In: y.In, Cause: y.Cause,
-		CanSend:    y.Out.Passes && diagnosis.Passes(y.Send) && !isRefused,
+		CanSend:    y.Out.Passes && diagnosis.Passes(y.Send) && !peerIsMissing && !selfIsMissing,
 		CanReceive: y.In.Passes && diagnosis.Passes(y.Receive),
 		Send:       publicReasons(y.Send), Receive: publicReasons(y.Receive),
 	}, nil

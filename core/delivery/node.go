@@ -147,6 +147,7 @@ func New(ctx context.Context, c Config, now int64) (*Node, error) {
 		Net:             c.Net,
 		OnNewPermit:     n.wakeForPermit,
 		OnNewDescriptor: n.wakeForDescriptor,
+		OnKeyAnnounced:  n.wakeInFlight,
 	})
 	n.files = &outgoingFiles{n: n, work: make(chan struct{}, 1)}
 	n.Follow(c.Policy, c.Accept)

@@ -48,6 +48,11 @@ func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 			return entry, err
 		}
 	}
+	if a.isRelayed() {
+		if err := tx.Observations().ClearRefusedReceipt(entry.Peer); err != nil {
+			return entry, err
+		}
+	}
 	if err := postponeIfRateLimited(tx, entry.Peer, a.Err, a.now); err != nil {
 		return entry, err
 	}

@@ -31,12 +31,8 @@ func (n *Node) noteFailures(ctx context.Context, attempts []*attempt) {
 
 		a.notes = map[string]access.Note{}
 		for _, f := range a.Failures {
-			switch {
-			case errors.Is(f.Err, relayerr.ErrFull):
-				a.notes[f.Relay] = access.StoreFull
-			case errors.Is(f.Err, relayerr.ErrBanned):
-				a.notes[f.Relay] = access.Banned
-			case errors.Is(f.Err, fault.NotPermitted):
+			a.notes[f.Relay] = noteOf(f.Err)
+			if a.notes[f.Relay] == "" && errors.Is(f.Err, fault.NotPermitted) {
 				key := way{f.Relay, a.peer.ID}
 				if _, done := lookedUp[key]; !done {
 					lookedUp[key] = n.lookUpRefused(ctx, f.Relay, a.peer, a.now)
@@ -45,6 +41,17 @@ func (n *Node) noteFailures(ctx context.Context, attempts []*attempt) {
 			}
 		}
 	}
+}
+
+// noteOf returns what a relay's response says beyond its codes, or "".
+func noteOf(failure error) access.Note {
+	switch {
+	case errors.Is(failure, relayerr.ErrFull):
+		return access.StoreFull
+	case errors.Is(failure, relayerr.ErrBanned):
+		return access.Banned
+	}
+	return ""
 }
 
 // lookUpRefused asks a relay for the peer whose packet it has refused. It returns "" if the answer

@@ -25,6 +25,12 @@ func (n *Node) wakeForPermit(tx *store.Tx, permit peers.NewPermit, now int64) er
 		return nil
 	}
 
+	if err := tx.Observations().ClearRefusedReceipt(permit.Peer); err != nil {
+		return err
+	}
+	if err := n.wakeInFlight(tx, permit.Peer, now); err != nil {
+		return err
+	}
 	if err := n.noteReturn(tx, permit.Peer, now); err != nil {
 		return err
 	}
@@ -37,6 +43,29 @@ func (n *Node) wakeForPermit(tx *store.Tx, permit peers.NewPermit, now int64) er
 	featuresMayWait := permit.First && !n.features.IsEmpty() // they queue ahead of the first permit
 	if hadLapsed || featuresMayWait {
 		return n.wakeAll(tx, permit.Peer, now)
+	}
+	return nil
+}
+
+// inFlightSeconds is how long after an attempt its packet or receipt counts as in flight. Repeating
+// older messages would only fill the queue of a peer who is away.
+const inFlightSeconds = 60
+
+// wakeInFlight wakes the messages that have just left for a peer, after either side has changed its
+// signing key. A packet or receipt with the old signature is dropped, and one with the old permit is
+// refused. It runs once the new permit has passed, because an earlier attempt would fail again.
+func (n *Node) wakeInFlight(tx *store.Tx, peer string, now int64) error {
+	at, err := earliestRetry(tx, peer, now)
+	if err != nil {
+		return err
+	}
+
+	woken, err := tx.EarlyRetries().AdvanceAccepted(peer, now-inFlightSeconds, at)
+	if err != nil {
+		return err
+	}
+	if woken {
+		n.sendSoon(peer)
 	}
 	return nil
 }

@@ -165,3 +165,35 @@ func TestRetryAfterOfALookupHolds(t *testing.T) {
 	bob.moveTo(alice, "https://other.example")
 	alice.wantDueIn(id, 30)
 }
+
+func TestKeyChangeWakesMessagesInFlightOnce(t *testing.T) {
+	t.Parallel()
+	for _, side := range []string{"sender", "recipient"} {
+		t.Run(side, func(t *testing.T) {
+			w, alice, bob := friends(t)
+			changing, other := alice, bob
+			if side == "recipient" {
+				changing, other = bob, alice
+			}
+			announce := func() {
+				w.now++
+				changing.connect(other)
+				alice.pull()
+			}
+
+			old := alice.send(bob, "old").MessageID
+			alice.attempt(old)
+			w.now += 70
+			recent := alice.send(bob, "recent").MessageID
+
+			delegated(w, changing)
+			announce()
+			alice.wantDueIn(old, 49)
+			alice.wantDueIn(recent, 0)
+
+			alice.attempt(recent)
+			announce()
+			alice.wantDueIn(recent, 119)
+		})
+	}
+}

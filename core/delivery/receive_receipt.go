@@ -120,6 +120,7 @@ func (n *Node) sendReceipts(ctx context.Context, receipts ...*outgoingReceipt) {
 		}
 	}
 	n.router.Post(ctx, destination, parcels...)
+	n.observeReceipts(ctx, receipts)
 
 	for _, r := range receipts {
 		switch {

@@ -62,6 +62,9 @@ func (tx *Tx) ErasePeer(peer string, now int64) error {
 	if err := tx.deleteCopies("SELECT seq FROM room_copy AS c CROSS JOIN outbox USING (message_id) WHERE c.peer = ?", peer, true); err != nil {
 		return err
 	}
+	if err := tx.Observations().ClearRefusedReceipt(peer); err != nil {
+		return err
+	}
 	if err := tx.eraseFiles(peer); err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ const (
 	relayFailures = "json_each(nullif(a.failures, ''))"
 )
 
-// EarlyRetries makes failed messages due ahead of their schedule. It leaves parked copies to their
+// EarlyRetries makes messages due ahead of their schedule. It leaves parked copies to their
 // probe. It is plumbing.
 type EarlyRetries struct{ tx *Tx }
 
@@ -47,6 +47,17 @@ func (r EarlyRetries) Advance(peer string, code fault.Code, at int64) (bool, err
 		AND (last_error = ?2 OR EXISTS (SELECT 1 FROM attempt a, `+relayFailures+`
 			WHERE a.message_id = outbox.message_id AND a.number = outbox.attempts AND value ->> 'code' = ?2))
 		RETURNING peer`, peer, string(code), at)
+	return len(moved) > 0, err
+}
+
+// AdvanceAccepted is [EarlyRetries.Advance] for the messages whose latest attempt succeeded at or
+// after since, and which have no receipt yet.
+func (r EarlyRetries) AdvanceAccepted(peer string, since, at int64) (bool, error) {
+	moved, err := rows(r.tx, scanPeer, `UPDATE outbox SET next_attempt_at = ?3
+		WHERE state = 'pending' AND next_attempt_at > ?3 AND next_attempt_at < `+parked+` AND +peer = ?1
+		AND EXISTS (SELECT 1 FROM attempt a
+			WHERE a.message_id = outbox.message_id AND a.number = outbox.attempts AND a.code = '' AND a.at >= ?2)
+		RETURNING peer`, peer, since, at)
 	return len(moved) > 0, err
 }
 

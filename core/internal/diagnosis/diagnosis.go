@@ -36,6 +36,7 @@ var checks = []func(*exam, *store.Tx) error{
 	(*exam).checkDownloads,
 	(*exam).checkBodyLimits,
 	(*exam).checkDelays,
+	(*exam).checkReceipts,
 	(*exam).checkRelays,
 	(*exam).checkRegistration,
 	(*exam).checkAddresses,

@@ -195,7 +195,7 @@ func (o Observer) collectProfile(e *evidence) error {
 	manifest, _ := o.Profiles.Profile(message.Profile)
 	e.Profile = manifest.ID
 	e.OwnDigest = manifest.Digest
-	e.LookedUpSince = pin.FetchedAt > e.entry.CreatedAt
+	e.LookedUpSince = pin.FetchedAt > e.entry.SettledAt
 	for _, listed := range agent.Profiles {
 		if listed.ID == manifest.ID {
 			e.PeerDigest = listed.Digest
@@ -217,14 +217,7 @@ func (o Observer) collectFailures(e *evidence) error {
 	}
 
 	for _, f := range stored {
-		failure := access.Failure{
-			Relay:      f.Relay,
-			Code:       fault.Code(f.Code),
-			Status:     f.Status,
-			RemoteCode: f.RemoteCode,
-			RetryAfter: f.RetryAfter,
-			Note:       access.Note(f.Note),
-		}
+		failure := observedFailure(f)
 		if e.entry.Reason == delivery.ReasonRelayFull && f.Relay == attempt.Relay { // earlier releases stored no note
 			failure.Note = access.StoreFull
 		}
@@ -244,6 +237,17 @@ func (o Observer) collectFailures(e *evidence) error {
 
 	e.Outdated, err = o.isOutdated(e.entry.Peer, attempt)
 	return err
+}
+
+func observedFailure(f store.RelayFailure) access.Failure {
+	return access.Failure{
+		Relay:      f.Relay,
+		Code:       fault.Code(f.Code),
+		Status:     f.Status,
+		RemoteCode: f.RemoteCode,
+		RetryAfter: f.RetryAfter,
+		Note:       access.Note(f.Note),
+	}
 }
 
 // isOutdated reports whether the way to the peer has changed since an attempt, or has worked.

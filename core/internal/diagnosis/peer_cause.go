@@ -24,6 +24,7 @@ func (f *facts) cause(tx *store.Tx, peer string, asked bool) (access.Cause, erro
 		return observer.explain(e), nil
 	}
 	e.facts = f.toPeer.Facts
+	e.LookedUpSince = e.LookedUpSince || f.lookup == nil // also within the second of a rejection
 
 	// A lookup shows only whether a relay answers and serves the peer.
 	outlastsLookup := func(failure access.Failure) bool {

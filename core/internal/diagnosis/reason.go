@@ -58,6 +58,7 @@ const (
 	ClosedToStrangers Code = "closed_to_strangers"
 	RelayState        Code = "relay_state"
 	Neighbours        Code = "neighbours"
+	ReceiptRefused    Code = "receipt_refused"
 	FilesRefused      Code = "files_refused"
 	BodyLimit         Code = "body_limit"
 	PolicyAsks        Code = "policy_asks"

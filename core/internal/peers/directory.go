@@ -37,6 +37,8 @@ type Config struct {
 	OnNewPermit func(tx *store.Tx, permit NewPermit, now int64) error
 	// OnNewDescriptor is called after tx has replaced a peer's descriptor with a different one.
 	OnNewDescriptor func(tx *store.Tx, news NewDescriptor, now int64) error
+	// OnKeyAnnounced is called when a peer is issued its first permit under a new signing key.
+	OnKeyAnnounced func(tx *store.Tx, peer string, now int64) error
 }
 
 // Net is the relay operation that a [Directory] needs.
@@ -68,6 +70,7 @@ type Directory struct {
 	net             Net
 	onNewPermit     func(*store.Tx, NewPermit, int64) error
 	onNewDescriptor func(*store.Tx, NewDescriptor, int64) error
+	onKeyAnnounced  func(*store.Tx, string, int64) error
 
 	unknown  LookupTimes // the lookups that found no descriptor
 	searched LookupTimes // see ClaimSearch
@@ -90,6 +93,7 @@ func New(c Config) *Directory {
 		net:             c.Net,
 		onNewPermit:     c.OnNewPermit,
 		onNewDescriptor: c.OnNewDescriptor,
+		onKeyAnnounced:  c.OnKeyAnnounced,
 		checked:         admission.NewPermitCache(2 * CacheSize),
 	}
 }

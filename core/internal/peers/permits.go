@@ -97,8 +97,19 @@ func (d *Directory) CommitIssued(ctx context.Context, id string, permit *admissi
 
 // RecordIssued logs and saves a newly signed permit.
 func (d *Directory) RecordIssued(tx *store.Tx, id string, permit *admission.Permit, now int64) error {
+	earlier, _, err := tx.Permit(id, store.PermitIssued)
+	if err != nil {
+		return err
+	}
 	if err := noteIssued(tx, id, permit, now); err != nil {
 		return err
+	}
+
+	keyIsNew := earlier.Delegation != "" && earlier.Delegation != d.Delegation()
+	if keyIsNew {
+		if err := d.onKeyAnnounced(tx, id, now); err != nil {
+			return err
+		}
 	}
 	return d.SaveIssued(tx, id, permit)
 }

@@ -3,6 +3,7 @@ package peercmd
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -412,7 +413,7 @@ func TestEveryFrontEndNamesTheCause(t *testing.T) {
 
 			c.check(t, "pull", w.you.output("pull"))
 			c.check(t, "tui", w.you.readInTUI("sent"))
-			c.check(t, "page", w.you.readOnPage(w.peer.id))
+			c.check(t, "page", w.you.readOnPage("with/"+w.peer.id))
 			c.check(t, "tool", w.you.callTool("ace_outbox", fmt.Sprintf(`{"action":"list","messageId":%q}`, w.id)))
 			c.check(t, "ask", w.you.ask("bob", "are you there?"))
 
@@ -474,14 +475,28 @@ func TestRefusedHandleIsReported(t *testing.T) {
 			t.Errorf("%s says:\n%s", command, out)
 		}
 	}
+	views := func() map[string]string {
+		views := ivy.warnings()
+		views["tool"] = ivy.callTool("ace_identity", "{}")
+		return views
+	}
+	for frontEnd, out := range views() {
+		if !strings.Contains(out, warning) {
+			t.Errorf("%s says:\n%s", frontEnd, out)
+		}
+		causeCase{}.check(t, frontEnd, out)
+	}
+	ivy.awaitInTUI(warning)
 
 	for _, s := range []*clitest.Stage{site.Stage, ivy.Stage, other.Stage} {
 		s.Ahead.Store(clitest.Day + 60)
 	}
 	ivy.Must("publish")
 	other.Must("lookup", "@ivy@"+strings.TrimPrefix(site.url, "http://"))
-	if out := ivy.output("status"); strings.Contains(out, warning) {
-		t.Errorf("the warning stays:\n%s", out)
+	for frontEnd, out := range views() {
+		if strings.Contains(out, warning) {
+			t.Errorf("the warning stays in %s:\n%s", frontEnd, out)
+		}
 	}
 }
 
@@ -508,9 +523,26 @@ func TestNeighbourCountsAsAWay(t *testing.T) {
 	clitest.Eventually(t, "you are linked", func() bool { return strings.Contains(w.you.output("mesh", "peers", "--json"), between.id) })
 
 	w.you.Says(apperr.ExitOK, `"can_send":true,"can_receive":true`, "why", w.peer.id, "--json")
-	for _, args := range [][]string{{"send", w.peer.id, "hello"}, {"why", w.peer.id}} {
-		if out := w.you.output(args...); !strings.Contains(out, "neighbours may still forward") || strings.Contains(out, "identity move") {
-			t.Errorf("%s says:\n%s", args[0], out)
+	send := []string{"send", w.peer.id, "hello", "--request-id", "first"}
+	id := w.you.Must(append(send, "--no-attempt", "--jq", ".message_id")...)
+	views := map[string]string{
+		"send": w.you.output(send...),
+		"why":  w.you.output("why", w.peer.id),
+	}
+	maps.Copy(views, w.you.viewsOf(id, w.peer.id))
+	maps.Copy(views, w.you.warnings())
+	views["pull"] = w.you.output("pull")
+	views["ask"] = w.you.output("wait", "answer", id, "--timeout", "2s")
+	for frontEnd, out := range views {
+		causeCase{real: access.RelayDown}.check(t, frontEnd, out)
+		asksMesh := frontEnd != "tui" && frontEnd != "page" // the mailbox explains inside a transaction
+		if asksMesh && !strings.Contains(out, "neighbours may still forward") {
+			t.Errorf("%s says:\n%s", frontEnd, out)
+		}
+
+		checksOwnRelay := frontEnd == "status" || frontEnd == "doctor"
+		if !checksOwnRelay && strings.Contains(out, "identity move") {
+			t.Errorf("%s advises a move:\n%s", frontEnd, out)
 		}
 	}
 
@@ -538,7 +570,24 @@ func TestAbsentMemberDoesNotHideWhoHasTheQuestion(t *testing.T) {
 	}
 	causeCase{real: access.PeerAway, alike: notServed}.check(t, "ask", ask("@eve ready?"))
 
-	causeCase{}.check(t, "status", p.Must("--as", "alice", "status"))
+	p.Must("identity", "use", "alice")
+	alice := party{Stage: p.Stage}
+	id := alice.Must("send", "team", "news", "--jq", ".message_id")
+	views := alice.viewsOf(id, alice.Must("outbox", "show", id, "--jq", ".to"))
+	views["why"] = alice.output("why", "team/eve")
+	for frontEnd, out := range views {
+		causeCase{real: access.PeerAway, alike: notServed}.check(t, frontEnd, out)
+	}
+
+	// A post is meant to wait for a member, so nothing warns of it.
+	quiet := alice.warnings()
+	quiet["send"] = alice.output("send", "team", "more news")
+	quiet["pull"] = alice.output("pull")
+	quiet["why bob"] = alice.output("why", "team/bob")
+	for frontEnd, out := range quiet {
+		causeCase{}.check(t, frontEnd, out)
+	}
+
 	p.Must("--as", "bob", "pull")
 	p.Says(apperr.ExitOK, "@bob ready?", "--as", "bob", "room", "read", "team")
 }
@@ -566,5 +615,116 @@ func TestRetryAfterHoldsForAParkedCopy(t *testing.T) {
 	w.exchange()
 	if state := w.state(); state != "delivered" {
 		t.Errorf("after the pause, the post is %s", state)
+	}
+}
+
+func TestRefusedReceiptHasItsCause(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	for _, c := range []causeCase{
+		{
+			name: "queue full",
+			real: access.QueueFull,
+			produce: func(w *causeWorld) {
+				w.site.admin("relay", "quota", "set", w.peer.id, "--entries", "3", "--bytes", "1MiB")
+				w.fillQueue()
+			},
+			byHand: func(w *causeWorld) { w.peer.Must("pull") },
+		},
+		{
+			name:    "peer suspended",
+			real:    access.PeerSuspended,
+			alike:   append([]access.Reason{access.BlockedByPeer}, notServed...),
+			produce: func(w *causeWorld) { w.site.admin("relay", "id", "suspend", w.peer.id) },
+			byHand:  func(w *causeWorld) { w.site.admin("relay", "id", "resume", w.peer.id) },
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			const notice = "last receipt to bob was refused"
+			w := newCauseWorld(t, 0)
+			id := w.peer.Must("send", w.you.id, "hello", "--jq", ".message_id")
+			c.produce(w)
+			w.you.Try("pull")
+
+			views := w.you.warnings()
+			views["why"] = w.you.output("why", "bob")
+			for frontEnd, out := range views {
+				c.check(t, frontEnd, out)
+				if !strings.Contains(out, notice) {
+					t.Errorf("%s says:\n%s", frontEnd, out)
+				}
+			}
+
+			c.byHand(w)
+			w.advance(900)
+			w.exchange()
+			w.peer.Says(apperr.ExitOK, "delivered", "outbox", "show", id, "--jq", ".state")
+			if out := w.you.output("status"); strings.Contains(out, notice) {
+				t.Errorf("the notice stays:\n%s", out)
+			}
+		})
+	}
+}
+
+func TestEarlierRefusalChangesNoResultForScripts(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	w := newCauseWorld(t, 0)
+	w.exchange()
+	w.advance(100)
+	w.peer.Must("contact", "block", w.you.id, "--yes")
+	w.you.Must(w.send()...)
+
+	w.advance(-100) // a slow test must not reach the retry
+	if r := w.you.Try("pull"); r.Status != apperr.ExitOK || r.Out != "nothing new\n" || !strings.Contains(r.Err, "not delivered to bob") {
+		t.Errorf("pull: %+v", r)
+	}
+
+	w.advance(100)
+	w.peer.Must("contact", "unblock", w.you.id, "--yes")
+	w.you.Says(apperr.ExitOK, `"can_send":true`, "why", "bob", "--json")
+}
+
+func TestLookupBeforeARejectionProvesNothing(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	w := newCauseWorld(t, 0)
+	w.installProfile(w.peer, "4096")
+	w.installProfile(w.you, "4096")
+	w.you.Must("lookup", "bob")
+	w.id = w.you.Must(w.send("--jq", ".message_id")...)
+	w.advance(10)
+	w.you.Must("lookup", "bob")
+
+	w.peer.Must("profile", "remove", "shop:order:1", "--yes")
+	w.peer.Must("publish")
+	w.exchange()
+	w.you.Says(apperr.ExitOK, "to see which", "trace", w.id)
+	causeCase{real: access.ProfileMissing}.checkCodes(t, w.explained("why", "bob"))
+}
+
+func TestMessageInFlightDuringAKeyChangeDoesNotWait(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	for name, change := range map[string]func(*causeWorld){
+		"the packet is dropped": func(w *causeWorld) {
+			w.you.Must("identity", "delegate")
+			w.peer.Must("lookup", w.you.id)
+		},
+		"the receipt is dropped": func(w *causeWorld) {
+			w.peer.Must("pull")
+			w.peer.Must("identity", "delegate")
+			w.you.Must("lookup", "bob")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newCauseWorld(t, 0)
+			w.id = w.you.Must(w.send("--jq", ".message_id")...)
+			change(w)
+			w.exchange()
+			w.you.Says(apperr.ExitOK, `["delivered",2]`, "outbox", "show", w.id, "--jq", "[.state, .attempts]")
+		})
 	}
 }

@@ -133,6 +133,52 @@ func (p party) ask(to, text string) string {
 	return p.output("ask", to, text, "--timeout", "1ms")
 }
 
+// viewsOf returns what each front end shows of the newest outgoing message. conversation is the
+// ACE ID of its recipient, or the address of its room.
+func (p party) viewsOf(id, conversation string) map[string]string {
+	return map[string]string{
+		"trace":  p.output("trace", id),
+		"outbox": p.output("outbox", "show", id),
+		"tui":    p.readInTUI("sent"),
+		"page":   p.readOnPage("with/" + conversation),
+		"tool":   p.callTool("ace_outbox", fmt.Sprintf(`{"action":"list","messageId":%q}`, id)),
+	}
+}
+
+// warnings returns what the commands and the page show of the findings.
+func (p party) warnings() map[string]string {
+	return map[string]string{
+		"status":   p.output("status"),
+		"doctor":   p.output("doctor", "--jq", `.findings[] | select(.severity != "ok") | .message, .advice`),
+		"activity": p.readOnPage("activity"),
+	}
+}
+
+// awaitInTUI runs the linear TUI until it shows a text. It shows warnings only once it is connected.
+func (p party) awaitInTUI(text string) {
+	p.T.Helper()
+	in, keyboard := io.Pipe()
+	out := &clitest.LockedBuffer{}
+	streams := p.IO("")
+	streams.In = in
+	streams.Out = out
+	streams.Err = out
+	streams.InTTY = true
+	streams.OutTTY = true
+	streams.Columns = 500
+
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer keyboard.Close()
+	running.Go(func() { clitest.Run(p.T.Context(), []string{"tui", "--linear"}, streams) })
+
+	isShown := func() bool { return strings.Contains(out.String(), text) }
+	clitest.Poll(clitest.Timeout, isShown)
+	if !isShown() {
+		p.T.Errorf("the TUI does not show %q:\n%s", text, out)
+	}
+}
+
 // readInTUI opens the first entry of a mailbox in the linear TUI, which drives the same model as
 // the full screen.
 func (p party) readInTUI(mailbox string) string {
@@ -147,8 +193,8 @@ func (p party) readInTUI(mailbox string) string {
 	return out.String()
 }
 
-// readOnPage signs in to ace web and returns the conversation with a peer.
-func (p party) readOnPage(peer string) string {
+// readOnPage signs in to ace web and returns the page at a relative path.
+func (p party) readOnPage(path string) string {
 	link, stop := serve(p.Stage, `http://\S+/sign-in/\w+`, "web", "--http", "127.0.0.1:0")
 	defer stop()
 
@@ -159,7 +205,7 @@ func (p party) readOnPage(peer string) string {
 	clitest.Must(p.T, err)
 	home.Body.Close()
 
-	address, err := home.Request.URL.Parse("with/" + peer)
+	address, err := home.Request.URL.Parse(path)
 	clitest.Must(p.T, err)
 	response, err := client.Get(address.String())
 	clitest.Must(p.T, err)

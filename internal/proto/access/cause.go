@@ -57,6 +57,7 @@ func (f Failure) IsRefusal() bool { return f.Status != 0 && f.Code.Category() !=
 // Observed is what has happened to a message, or lately to the messages for a peer.
 type Observed struct {
 	MessageID string // "" if no message has failed
+	Receipt   bool   // the failures are those of a receipt
 
 	Held       bool   // the message awaits approval
 	Secret     string // the kind and the place of the secret for which it is held, or ""
@@ -70,7 +71,7 @@ type Observed struct {
 	// unsupported_schema. PeerDigest is "" unless the peer's descriptor lists it.
 	Profile               string
 	OwnDigest, PeerDigest string
-	LookedUpSince         bool // that descriptor was fetched after the message was queued
+	LookedUpSince         bool // that descriptor was fetched after the rejection arrived
 
 	OwnEntryMissing bool // this identity's relays accept its requests, but do not serve its descriptor
 	Neighbours      int  // the linked nodes of the mesh
@@ -165,8 +166,9 @@ func (o Observed) profileCause(peer string) Cause {
 		return known(ProfileMissing, "this peer has not enabled the profile "+o.Profile, install...)
 	case o.PeerDigest != "" && o.PeerDigest != o.OwnDigest:
 		replace := thePeer.Must("with your manifest, the peer must run", "profile", "install", "--replace", "FILE")
+		adopt := owner.May("if the peer's manifest is the right one, install that instead", "profile", "install", "--replace", "FILE")
 		return known(ProfileDiffers, "this peer has a different manifest for the profile "+o.Profile,
-			slices.Replace(install, 0, 1, replace)...)
+			append(slices.Replace(install, 0, 1, replace), adopt)...)
 	}
 
 	// The descriptor is older than the peer's last change, or newer than the rejection.

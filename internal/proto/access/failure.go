@@ -25,6 +25,10 @@ func (o Observed) failureCause(p parties) Cause {
 	var all Cause
 	for _, f := range o.Failures {
 		c := f.cause(p)
+		if o.Receipt && f.Code == fault.NotPermitted {
+			c = refusedReceiptCause(p)
+		}
+
 		switch {
 		case f.Note == PeerServed: // a block holds at every relay
 			c.Advice = c.Then(o.retry()...)
@@ -155,10 +159,19 @@ func (f Failure) refusalCause(p parties) Cause {
 		}
 	}
 
+	return unclearRefusal("the message", you.May("to look the peer up", "why", p.peer))
+}
+
+// refusedReceiptCause explains not_permitted for a receipt. No lookup follows that refusal, because
+// it would delay receiving.
+func refusedReceiptCause(p parties) Cause {
+	return unclearRefusal("the receipt", thePeer.May("to see which, the peer can run", "why", p.self))
+}
+
+func unclearRefusal(packet string, step advice.Step) Cause {
 	return Cause{
 		Reasons: append(missingReasons(), RenewalDue, BlockedByPeer),
-		Advice: advice.New("the relay refused the message, and does not say why: "+whyMissing+
-			"; a void permit and a block look the same",
-			you.May("to look the peer up", "why", p.peer)),
+		Advice: advice.New("the relay refused "+packet+", and does not say why: "+whyMissing+
+			"; a void permit and a block look the same", step),
 	}
 }
