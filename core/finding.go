@@ -34,7 +34,7 @@ const (
 // a notice that explains missing messages.
 func (f Finding) Warns() bool {
 	switch f.Code {
-	case "withdrawn", "former_relay", "token", "messages_undelivered":
+	case "withdrawn", "former_relay", "token", "messages_undelivered", "receipt_refused":
 		return true
 	}
 	return f.Severity == SeverityWarning || f.Severity == SeverityProblem
