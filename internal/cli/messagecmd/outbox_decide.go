@@ -147,15 +147,15 @@ func approve(ctx context.Context, a *command.Invocation, s *app.Session, id, tex
 	}
 
 	if text != "" {
-		return send.New(s).ApproveText(askAboutCorrection(ctx, a, out), out, text)
+		return send.New(s).ApproveText(askAboutCorrection(ctx, a), out, text)
 	}
 	return send.New(s).Approve(ctx, out)
 }
 
-// askAboutCorrection returns the context for correcting a message. A script needs --yes to leave a
-// secret in a message that was held for one. For any other message, it only gets a warning.
-func askAboutCorrection(ctx context.Context, a *command.Invocation, out core.Outgoing) context.Context {
-	if a.Interactive() || out.Secret != "" {
+// askAboutCorrection returns the context for correcting a message. A person must confirm a secret
+// in the new text, and a script gets a warning.
+func askAboutCorrection(ctx context.Context, a *command.Invocation) context.Context {
+	if a.Interactive() {
 		return a.AskAboutSecrets(ctx)
 	}
 	return app.WithSecretPrompt(ctx, func(_ context.Context, q app.Question) error {

@@ -57,6 +57,8 @@ func TestCorrectionIsCheckedForSecrets(t *testing.T) {
 		t.Errorf("the secrets are %q", got)
 	}
 
-	p.Says(apperr.ExitDeclined, "contains an npm token", "outbox", "approve", held, "--text", npm)
-	p.Says(apperr.ExitOK, "relayed", "outbox", "approve", held, "--text", "removed")
+	r := p.Try("outbox", "approve", held, "--text", npm)
+	if r.Status != apperr.ExitOK || !strings.Contains(r.Err, "contains an npm token") || strings.Contains(r.Err, "GitHub") {
+		t.Errorf("a script gets %+v", r)
+	}
 }
