@@ -27,6 +27,7 @@ func statusOf(state string) string {
 }
 
 func (c *call) describeOutgoing(ctx context.Context, o core.Outgoing) object {
+	o = c.sender.AsShown(ctx, o)
 	entry := c.withNames(ctx, object{
 		"messageId": o.MessageID, "to": o.To, "type": o.Type, "threadId": view.OrNull(o.ThreadID), "inReplyTo": view.OrNull(o.InReplyTo),
 		"status": statusOf(o.State), "state": o.State, "attempts": o.Attempts, "queuedAt": o.QueuedAt, "nextAttemptAt": view.TimeOrNull(o.NextAttemptAt),

@@ -101,8 +101,7 @@ func (s *Sender) deliverOwn(ctx context.Context, r Request, known config.Vocabul
 	return out, err
 }
 
-// ownMessage describes a message between own agents as if it were in the outbox. It counts as
-// queued while its agent has no way to read it.
+// ownMessage describes a message between own agents as if it were in the outbox.
 func (s *Sender) ownMessage(ctx context.Context, messageID string) (core.Outgoing, error) {
 	m, err := s.Mailbox().ReadReceived(ctx, messageID, s.Endpoint().ACEID())
 	if err != nil {
@@ -123,9 +122,20 @@ func (s *Sender) ownMessage(ctx context.Context, messageID string) (core.Outgoin
 		ValidUntil: m.ValidUntil,
 		Enforced:   m.ValidUntil != 0,
 	}
-	if _, state := s.Agents().StateOf(ctx, agents.Mail{Peer: out.To, MessageID: messageID}); state == agents.Confined {
+	return s.AsShown(ctx, out), nil
+}
+
+// AsShown returns a message with the state that its sender is told. A stored message for an own
+// agent counts as queued while that agent has no way to read it.
+func (s *Sender) AsShown(ctx context.Context, out core.Outgoing) core.Outgoing {
+	if out.State != core.StateDelivered || !s.isOwn(out.To) {
+		return out
+	}
+
+	mail := agents.Mail{Peer: out.To, MessageID: out.MessageID}
+	if _, state := s.Agents().StateOf(context.WithoutCancel(ctx), mail); state == agents.Confined {
 		out.State = core.StateQueued
 		out.SettledAt = 0
 	}
-	return out, nil
+	return out
 }

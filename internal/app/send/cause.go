@@ -29,7 +29,7 @@ func (s *Sender) Cause(ctx context.Context, out core.Outgoing) access.Cause {
 
 // Explained is [view.NewOutgoingResult] with the causes.
 func (s *Sender) Explained(ctx context.Context, out core.Outgoing) view.OutgoingResult {
-	r := view.NewOutgoingResult(out)
+	r := view.NewOutgoingResult(s.AsShown(ctx, out))
 	if out.LastError == "" && out.RemoteCode == "" && !room.IsWhole(out) { // a batch prints thousands of these
 		return r
 	}

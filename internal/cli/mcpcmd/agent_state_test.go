@@ -51,6 +51,28 @@ func TestOwnMailWaitsForAConfinedAgentToReadLocally(t *testing.T) {
 	}
 }
 
+func TestApprovedMailForAConfinedAgentIsNotCalledDelivered(t *testing.T) {
+	t.Parallel()
+	p := clitest.NewRoom(t)
+	url, _ := startAPI(p)
+	namedClient(t, p, url, "helper", "--only", "team")
+	p.Env["ACE_AS"] = "alice"
+	p.Env["ACE_CONFIG"] = p.Write("policy.toml", "policy.rules = [{do = 'ask'}]")
+	held := p.Must("send", "+helper", "first", "--jq", ".message_id")
+
+	for _, verb := range []string{"approve", "show"} {
+		if got := p.Must("outbox", verb, held, "--jq", ".state"); got != "queued" {
+			t.Errorf("outbox %s says %s", verb, got)
+		}
+	}
+	stdioAgent(p, "alice").call("ace_outbox", object{"action": "list", "messageId": held}, "messages.0.state", "queued")
+
+	p.Env["ACE_AGENT"] = "helper"
+	p.Says(apperr.ExitOK, "first", "inbox", "list", "--unhandled")
+	delete(p.Env, "ACE_AGENT")
+	p.Says(apperr.ExitOK, "delivered", "outbox", "show", held, "--jq", ".state")
+}
+
 func TestMailThatAConfinedAgentCannotRead(t *testing.T) {
 	t.Parallel()
 	p := clitest.NewRoom(t)
