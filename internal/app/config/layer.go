@@ -50,6 +50,7 @@ func newLayer(file *tomlfile.File, err error) *layer {
 		return &layer{problems: []*Problem{newProblem(err)}}
 	}
 	l := &layer{file: file}
+	replaceMistypedNotifyURL(file.Tree)
 	for _, err := range file.DecodeValid(&l.values) {
 		l.problems = append(l.problems, newProblem(err))
 	}

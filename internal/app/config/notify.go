@@ -26,6 +26,16 @@ func (n *notifyConfig) check(c checker) {
 	}
 }
 
+// replaceMistypedNotifyURL turns a notify.url that is no string into an invalid URL. The decoder
+// would otherwise report a problem that stops every command.
+func replaceMistypedNotifyURL(tree map[string]any) {
+	table, _ := tree["notify"].(map[string]any)
+	value, isSet := table["url"]
+	if _, isString := value.(string); isSet && !isString {
+		table["url"] = "not a string"
+	}
+}
+
 // secretURL is a URL of which only the scheme and the host may be shown.
 type secretURL string
 
