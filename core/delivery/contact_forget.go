@@ -123,7 +123,7 @@ func checkForget(tx *store.Tx, id string, now int64) error {
 // abandonAll abandons the queued messages to a peer and denies those awaiting approval.
 // It returns their number, without control messages.
 func abandonAll(tx *store.Tx, id string, now int64) (abandoned int, err error) {
-	entries, err := unsettledEntriesTo(tx, id)
+	entries, err := unsettledEntriesTo(tx, id, now)
 	if err != nil {
 		return 0, err
 	}
@@ -147,8 +147,9 @@ func abandonAll(tx *store.Tx, id string, now int64) (abandoned int, err error) {
 	return abandoned, nil
 }
 
-// unsettledEntriesTo returns the messages to a peer that are stored as queued or as awaiting approval.
-func unsettledEntriesTo(tx *store.Tx, peer string) ([]store.OutboxEntry, error) {
+// unsettledEntriesTo returns the messages to a peer that are stored as queued or as awaiting approval,
+// and the overdue ones that the owner could still approve.
+func unsettledEntriesTo(tx *store.Tx, peer string, now int64) ([]store.OutboxEntry, error) {
 	pending, err := tx.OutboxPending(math.MaxInt64)
 	if err != nil {
 		return nil, err
@@ -158,6 +159,12 @@ func unsettledEntriesTo(tx *store.Tx, peer string) ([]store.OutboxEntry, error) 
 		return nil, err
 	}
 
+	overdue, err := tx.OutboxOverdue(peer)
+	if err != nil {
+		return nil, err
+	}
+	overdue = slices.DeleteFunc(overdue, func(e store.OutboxEntry) bool { return CheckApprovable(e, now) != nil })
+
 	toOtherPeer := func(e store.OutboxEntry) bool { return e.Peer != peer }
-	return slices.DeleteFunc(append(pending, held...), toOtherPeer), nil
+	return slices.DeleteFunc(slices.Concat(pending, held, overdue), toOtherPeer), nil
 }

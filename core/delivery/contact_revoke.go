@@ -121,14 +121,14 @@ func endContact(tx *store.Tx, id string, event audit.Event, reason string, now i
 
 // abandonFor abandons the queued and held messages to a peer, with a reason.
 func abandonFor(tx *store.Tx, id, reason string, now int64) (abandoned int, err error) {
-	entries, err := unsettledEntriesTo(tx, id)
+	entries, err := unsettledEntriesTo(tx, id, now)
 	if err != nil {
 		return 0, err
 	}
 
 	for _, entry := range entries {
-		alreadyOverdue := AsOf(entry, now).State != entry.State
-		if alreadyOverdue {
+		hasEnded := AsOf(entry, now).State != entry.State && CheckApprovable(entry, now) != nil
+		if hasEnded {
 			continue
 		}
 

@@ -216,6 +216,13 @@ func (tx *Tx) OutboxHeld(until int64) ([]OutboxEntry, error) {
 	return rows(tx, tx.scanOutbox, selectHeld, until)
 }
 
+// OutboxOverdue returns the entries to a peer that are stored as rejected because their approval
+// period has expired.
+func (tx *Tx) OutboxOverdue(peer string) ([]OutboxEntry, error) {
+	return rows(tx, tx.scanOutbox, "SELECT "+outboxColumns+` FROM outbox
+		WHERE state = 'rejected' AND remote_code = '' AND reason = 'approval_expired' AND peer = ?`, peer)
+}
+
 // Requeue moves a held entry to the end of the Outbox and sets its creation
 // time. The caller saves its other fields.
 func (tx *Tx) Requeue(messageID string, createdAt int64) error {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 )
@@ -47,4 +48,26 @@ func TestAgentWithdrawsAnOverdueMessage(t *testing.T) {
 
 	alice.call("ace_outbox", object{"action": "abandon", "messageId": overdue}, "reason", "withdrawn_by_agent")
 	p.Says(apperr.ExitPermanent, "not waiting for approval", "outbox", "approve", overdue)
+}
+
+func TestEndingAContactEndsItsOverdueHolds(t *testing.T) {
+	t.Parallel()
+	for verb, want := range map[string]string{"forget": "denied_by_owner", "revoke": delivery.ReasonRevoked} {
+		t.Run(verb, func(t *testing.T) {
+			p := clitest.NewPair(t)
+			p.Env["ACE_AS"] = "alice"
+			p.Env["ACE_CONFIG"] = p.Write("policy.toml", askForAMinute)
+			recorded := p.Must("send", p.Bob, "one", "--jq", ".message_id")
+			p.Ahead.Store(61)
+			p.Must("pull")
+			unrecorded := p.Must("send", p.Bob, "two", "--jq", ".message_id")
+			p.Ahead.Store(122)
+
+			p.Must("contact", verb, p.Bob, "--yes")
+			for _, id := range []string{recorded, unrecorded} {
+				p.Says(apperr.ExitOK, want, "outbox", "show", id, "--jq", ".reason")
+				p.Says(apperr.ExitPermanent, "not waiting for approval", "outbox", "approve", id)
+			}
+		})
+	}
 }
