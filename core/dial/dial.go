@@ -14,6 +14,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"runtime"
 	"strconv"
 	"time"
 
@@ -105,6 +106,7 @@ func (d *Dialer) first(ctx context.Context, network string, addrs []netip.Addr, 
 			conn, err = d.tunnel(ctx, network, target)
 		} else {
 			conn, err = d.connect(ctx, network, target.String())
+			err = explainLocalNetwork(runtime.GOOS, target.Addr(), err)
 		}
 		if err == nil || ctx.Err() != nil {
 			break

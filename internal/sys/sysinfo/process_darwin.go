@@ -1,8 +1,6 @@
 package sysinfo
 
 import (
-	"strings"
-
 	"golang.org/x/sys/unix"
 )
 
@@ -25,8 +23,8 @@ func StartOf(pid int) int64 {
 	return info.Proc.P_starttime.Nano()
 }
 
-// ArgumentsOf returns the command line of a process among other words, if the system says.
+// ArgumentsOf returns the command line of a process, or one empty word if the system does not say.
 func ArgumentsOf(pid int) []string {
 	line, _ := unix.SysctlRaw("kern.procargs2", pid)
-	return strings.Split(string(line), "\x00")
+	return parseProcArgs(line)
 }
