@@ -73,12 +73,31 @@ cross_build() { GOOS=${1%/*} GOARCH=${1#*/} go build -o "$WORK/cross/ace" ./cmd/
 # full_round ARGUMENT... is go test with the full sizes; see internal/testing/testsize.
 full_round() { ACE_TEST_FULL=1 record_failures go test -vet=off -timeout 15m "$@"; }
 
+# with_long_tmpdir COMMAND... runs a command with a TMPDIR of 49 bytes, as on macOS, where
+# that leaves little room for the path of a socket. It keeps a TMPDIR that is already long.
+with_long_tmpdir() {
+  local parent=${TMPDIR:-/tmp} dir status=0
+  if [ ${#parent} -gt 38 ]; then
+    "$@"
+    return
+  fi
+
+  dir=${parent%/}/ace
+  while [ ${#dir} -lt 42 ]; do dir+=-; done
+  dir=$(mktemp -d "$dir.XXXXXX")
+  chmod 1777 "$dir" # some tests run programs as another user
+
+  TMPDIR=$dir GOTMPDIR=$dir "$@" || status=$?
+  rm -rf "$dir"
+  return $status
+}
+
 # all_full_rounds [TEST...] is the README's go test ./... with the full sizes, except for the
 # named tests. The simulated worlds have their own step. The crash tests take longest, so
 # they start first.
 all_full_rounds() {
   local omitted=(TestSim "$@") IFS='|'
-  full_round -skip "^(${omitted[*]})\$" ./internal/testing/crash ./...
+  with_long_tmpdir full_round -skip "^(${omitted[*]})\$" ./internal/testing/crash ./...
 }
 
 # full_rounds_before_race omits the tests that the race group would only repeat.

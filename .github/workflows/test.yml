@@ -56,8 +56,6 @@ jobs:
           go-version: stable
       - run: brew install bash # macOS has 3.2
       - run: .ci/run full demo
-        env:
-          TMPDIR: /tmp # the default is too long for the path of a socket
 
   vulnerabilities:
     runs-on: ubuntu-24.04

@@ -21,6 +21,8 @@ import (
 	"github.com/ace-toolkit/ace/core/relayapi"
 	"github.com/ace-toolkit/ace/core/suite"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/sys/unixsocket"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 	"github.com/ace-toolkit/ace/relaysvc"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
@@ -249,7 +251,7 @@ func TestEveryChangeIsRecorded(t *testing.T) {
 }
 
 func TestTheSocketIsItsOwnersAlone(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "d")
+	dir := filepath.Join(testnet.SocketDir(t), "d")
 	path := filepath.Join(dir, "admin.sock")
 	ln, err := relayadmin.Listen(path)
 	must(t, err)
@@ -369,7 +371,7 @@ func TestMalformedRequests(t *testing.T) {
 	r := start(t)
 	id := r.register(t)
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(r.dir, "admin.sock"))
+		return unixsocket.Dial(ctx, filepath.Join(r.dir, "admin.sock"))
 	}}}
 	for _, q := range []struct{ method, path, body string }{
 		{"GET", "/identities?limit=0", ""},
@@ -403,7 +405,7 @@ func TestMalformedRequests(t *testing.T) {
 }
 
 func TestNoRelay(t *testing.T) {
-	dir := t.TempDir()
+	dir := testnet.SocketDir(t)
 	stale := filepath.Join(dir, "stale.sock")
 	ln, err := net.Listen("unix", stale)
 	must(t, err)
@@ -422,5 +424,19 @@ func TestNoRelay(t *testing.T) {
 func TestReportWithProblemsIsNotIntact(t *testing.T) {
 	if relayadmin.NewReport(relaydb.Report{Problems: []string{"one"}}).Whole || !relayadmin.NewReport(relaydb.Report{}).Whole {
 		t.Error("whole or not does not follow from the problems")
+	}
+}
+
+func TestSocketInADeepFolder(t *testing.T) {
+	path := filepath.Join(t.TempDir(), strings.Repeat("x", 120), "admin.sock")
+	ln, err := relayadmin.Listen(path)
+	must(t, err)
+
+	_, err = relayadmin.Listen(path)
+	wants(t, err, fault.LockBusy)
+
+	must(t, ln.Close())
+	if left, err := os.ReadDir(filepath.Dir(path)); err != nil || len(left) > 0 {
+		t.Errorf("the folder has %v: %v", left, err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/internal/sys/unixsocket"
 )
 
 // maxAnswer limits a response, in bytes.
@@ -33,8 +34,7 @@ type Client struct {
 // NewClient returns a client for the socket at path. The caller must call Close.
 func NewClient(path string) *Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		var d net.Dialer
-		return d.DialContext(ctx, "unix", path)
+		return unixsocket.Dial(ctx, path)
 	}
 	return &Client{path, &http.Client{Transport: &http.Transport{DialContext: dial, MaxIdleConns: 1}}}
 }
@@ -184,10 +184,9 @@ func refusal(resp *http.Response) error {
 	return fault.New(f.Code, "%s", f.Message)
 }
 
-// unreachable explains a failed request. No relay can be listening on a path
-// that is too long for a socket.
+// unreachable explains a failed request.
 func (c *Client) unreachable(ctx context.Context, err error) error {
-	if CheckPath(c.path) != nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
 		return fault.New(fault.RelayUnavailable, "no relay is running at the admin socket %s", c.path)
 	}
 	if dialed, ok := errors.AsType[*net.OpError](err); ok && dialed.Op == "dial" {

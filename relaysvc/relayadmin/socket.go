@@ -1,6 +1,7 @@
 package relayadmin
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"net"
@@ -9,16 +10,14 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/ownerfile"
+	"github.com/ace-toolkit/ace/internal/sys/unixsocket"
 )
 
-// maxSocketPath is the longest socket path that all systems support, in bytes.
-const maxSocketPath = 103
-
-// CheckPath refuses a path that is too long for a socket. Code:
-// invalid_argument.
+// CheckPath refuses a path that is too long for a socket, even through a temporary
+// link to its folder. Code: invalid_argument.
 func CheckPath(path string) error {
-	if len(path) > maxSocketPath {
-		return fault.New(fault.InvalidArgument, "the admin socket path has %d bytes, but the limit is %d: %s", len(path), maxSocketPath, path)
+	if err := unixsocket.Check(path); err != nil {
+		return fault.New(fault.InvalidArgument, "cannot use the admin socket %s: %v", path, err)
 	}
 	return nil
 }
@@ -36,7 +35,7 @@ func Listen(path string) (net.Listener, error) {
 	if err := removeSocket(path); err != nil {
 		return nil, err
 	}
-	ln, err := net.Listen("unix", path)
+	ln, err := unixsocket.Listen(path)
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)
 	}
@@ -58,7 +57,7 @@ func removeSocket(path string) error {
 	case info.Mode().Type() != fs.ModeSocket:
 		return fault.New(fault.StorageFailed, "%s exists and is not a socket", path)
 	}
-	if c, err := net.Dial("unix", path); err == nil {
+	if c, err := unixsocket.Dial(context.Background(), path); err == nil {
 		c.Close()
 		return fault.New(fault.LockBusy, "another relay serves the admin socket %s", path)
 	}

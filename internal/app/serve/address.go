@@ -16,13 +16,11 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
+	"github.com/ace-toolkit/ace/internal/sys/unixsocket"
 )
 
 // MCPPath is the path of the MCP endpoint. An address may be typed with it.
 const MCPPath = "/mcp"
-
-// maxSocketPath is the longest socket path that every supported system accepts.
-const maxSocketPath = 103
 
 // Address is a loopback address or a Unix socket.
 type Address struct{ network, address string }
@@ -32,8 +30,8 @@ type Address struct{ network, address string }
 func ParseAddress(typed string) (Address, error) {
 	typed = strings.TrimSpace(typed)
 	if path, ok := strings.CutPrefix(typed, "unix:"); ok || strings.HasPrefix(typed, "/") || strings.HasPrefix(typed, "./") {
-		if path == "" || path[0] == '@' || len(path) > maxSocketPath {
-			return Address{}, apperr.Usagef("a socket needs a file path of 1 to %d bytes", maxSocketPath)
+		if path == "" || path[0] == '@' || len(path) > unixsocket.MaxPath {
+			return Address{}, apperr.Usagef("a socket needs a file path of 1 to %d bytes", unixsocket.MaxPath)
 		}
 		return Address{"unix", path}, nil
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/systemd"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -231,7 +232,7 @@ func TestListenOnAFullDisk(t *testing.T) {
 // serviceManager is a socket that receives systemd notifications.
 func serviceManager(t *testing.T) (*net.UnixConn, func(prefix string)) {
 	t.Helper()
-	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(t.TempDir(), "notify"), Net: "unixgram"})
+	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(testnet.SocketDir(t), "notify"), Net: "unixgram"})
 	clitest.Must(t, err)
 	t.Cleanup(func() { manager.Close() })
 	return manager, func(prefix string) {
@@ -453,7 +454,11 @@ func verifyUnit(t *testing.T, unit string) {
 	file := filepath.Join(t.TempDir(), "ace-listen.service")
 	// The manual page is not where systemd looks for it.
 	clitest.MustWrite(t, file, strings.ReplaceAll(unit, "Documentation=man:ace-listen(1)\n", ""))
-	if out, err := exec.Command(analyze, "verify", file).CombinedOutput(); err != nil || len(out) > 0 {
+	out, err := exec.Command(analyze, "verify", file).CombinedOutput()
+
+	// A system unit names the user who runs the test, and systemd warns if that is nobody.
+	out = regexp.MustCompile(`.*Special user \S+ configured.*\n`).ReplaceAll(out, nil)
+	if err != nil || len(out) > 0 {
 		t.Errorf("verify: %v: %s\n%s", err, out, unit)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -167,9 +168,7 @@ func TestCodexHookStartsATurn(t *testing.T) {
 	testsize.Long(t)
 	t.Parallel()
 	p := clitest.NewPair(t)
-	home, err := os.MkdirTemp("", "codex") // the path of a socket is short
-	clitest.Must(t, err)
-	defer os.RemoveAll(home)
+	home := testnet.SocketDir(t)
 	socket := filepath.Join(home, "app-server-control", "app-server-control.sock")
 	clitest.Must(t, os.Mkdir(filepath.Dir(socket), 0o700))
 	l, err := net.Listen("unix", socket)

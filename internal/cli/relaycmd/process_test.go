@@ -24,6 +24,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 )
 
 // relayProcess is ace relay serve as a process of its own.
@@ -344,7 +345,7 @@ func openSocket(t *testing.T) (*os.File, string) {
 // TestServiceManager runs a relay as systemd does: it gets its socket, and
 // tells when it is ready, alive and about to end.
 func TestServiceManager(t *testing.T) {
-	dir := t.TempDir()
+	dir := testnet.SocketDir(t)
 	path := filepath.Join(dir, "notify")
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {
@@ -392,7 +393,7 @@ func TestServiceManagerHearsOfADrain(t *testing.T) {
 		"drain":   func(p *relayProcess) { clitest.NewStage(t).Must("relay", "drain", "--admin-socket", p.ready.Admin) },
 	} {
 		t.Run(what, func(t *testing.T) {
-			manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(t.TempDir(), "notify"), Net: "unixgram"})
+			manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: filepath.Join(testnet.SocketDir(t), "notify"), Net: "unixgram"})
 			clitest.Must(t, err)
 			defer manager.Close()
 			p := startRelay(t, []string{"NOTIFY_SOCKET=" + manager.LocalAddr().String()}, nil,
@@ -425,7 +426,7 @@ func TestServiceManagerHearsOfADrain(t *testing.T) {
 // TestServiceManagerThatHangs runs a relay under a service manager that reads
 // nothing of what it is told. The relay ends all the same.
 func TestServiceManagerThatHangs(t *testing.T) {
-	address := &net.UnixAddr{Name: filepath.Join(t.TempDir(), "notify"), Net: "unixgram"}
+	address := &net.UnixAddr{Name: filepath.Join(testnet.SocketDir(t), "notify"), Net: "unixgram"}
 	manager, err := net.ListenUnixgram("unixgram", address)
 	if err != nil {
 		t.Fatal(err)

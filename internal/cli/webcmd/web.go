@@ -81,6 +81,9 @@ of these commands prints the address that the third one needs:
   ace service install web --public-url https://PC.TAILNET.ts.net
   ace web link
 
+With the Mac app, omit the first command, and run the second as
+/Applications/Tailscale.app/Contents/MacOS/Tailscale.
+
 The server receives messages and does upkeep. While ace listen runs, the server
 reads what the listener stores. ace service install web keeps it running.`,
 		Example: `  ace web

@@ -14,6 +14,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/sys/unlock"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 )
 
 // visit returns the URL and the text of the page at which a request ends.
@@ -50,7 +51,7 @@ func TestServerReceivesAndSessionsEnd(t *testing.T) {
 	p := clitest.NewPair(t)
 	p.Env["ACE_AS"] = "bob"
 	p.Says(apperr.ExitUsage, "not running", "web", "link")
-	p.Says(apperr.ExitUsage, "--public-url", "web", "--http", "unix:"+p.Path("web.sock"))
+	p.Says(apperr.ExitUsage, "--public-url", "web", "--http", "unix:"+testnet.SocketDir(t)+"/web.sock")
 	p.Says(apperr.ExitUsage, "host name of its own", "web", "--public-url", "https://example.com/ace")
 	p.Says(apperr.ExitUsage, "Tailscale", "web", "--http", "192.0.2.1:8766")
 	server := p.Launch(nil, "ace", "--as", "bob", "web", "--http", "127.0.0.1:0")
@@ -97,7 +98,7 @@ func TestNoticeLinksToTheHeldMessage(t *testing.T) {
 	}))
 	defer service.Close()
 	p := clitest.NewPair(t)
-	server := p.Launch(nil, "ace", "--as", "alice", "web", "--http", "unix:"+p.Path("web.sock"), "--public-url", "https://ace.example", "--no-link")
+	server := p.Launch(nil, "ace", "--as", "alice", "web", "--http", "unix:"+testnet.SocketDir(t)+"/web.sock", "--public-url", "https://ace.example", "--no-link")
 	server.EventuallyLogs("it serves", func() bool { return strings.Contains(server.Log.String(), "served at") })
 	p.Env["ACE_CONFIG"] = p.Write("notify.toml", `notify.url = "`+service.URL+`/topic"`+"\n"+`policy.rules = [{ direction = "out", do = "ask" }]`)
 	id := p.Must("--as", "alice", "send", p.Bob, "held", "--jq", ".message_id")

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
+	"github.com/ace-toolkit/ace/internal/sys/unixsocket"
 )
 
 // SocketFile is the name of the socket in an identity's folder. Only the owner can
@@ -29,8 +30,6 @@ const (
 	maxRequest = 16 << 20
 	// exchangeTimeout limits how long a client can occupy the server.
 	exchangeTimeout = time.Minute
-	// maxPath is the longest socket path that every supported system accepts.
-	maxPath = 103
 )
 
 // Errors of [Call].
@@ -47,11 +46,10 @@ func Serve(dir string, handle func(Request) (Response, error)) (stop func(), err
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fault.Wrap(fault.StorageFailed, err)
 	}
-	listener, err := atSocket(dir, func(address *net.UnixAddr) (*net.UnixListener, error) { return net.ListenUnix("unix", address) })
+	listener, err := unixsocket.Listen(path)
 	if err != nil {
 		return nil, fault.Wrap(fault.StorageFailed, err)
 	}
-	listener.SetUnlinkOnClose(false) // its address may be a link that is gone
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -69,7 +67,6 @@ func Serve(dir string, handle func(Request) (Response, error)) (stop func(), err
 	})
 	stop = func() {
 		cancel()
-		os.Remove(path)
 		listener.Close()
 		running.Wait()
 	}
@@ -139,7 +136,7 @@ func Call(ctx context.Context, dir string, q Request) (Response, error) {
 	if _, err := os.Lstat(filepath.Join(dir, SocketFile)); errors.Is(err, fs.ErrNotExist) {
 		return Response{}, ErrNotRunning
 	}
-	conn, err := atSocket(dir, func(address *net.UnixAddr) (*net.UnixConn, error) { return net.DialUnix("unix", nil, address) })
+	conn, err := unixsocket.Dial(ctx, filepath.Join(dir, SocketFile))
 	if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist) {
 		return Response{}, ErrNotRunning
 	}
@@ -172,26 +169,4 @@ func exchange(conn net.Conn, q Request) (r reply, err error) {
 		return r, err
 	}
 	return r, json.NewDecoder(conn).Decode(&r)
-}
-
-// atSocket calls open with the address of the socket in dir. If that path is too
-// long for a socket, the address goes through a temporary link to dir.
-func atSocket[T any](dir string, open func(*net.UnixAddr) (T, error)) (none T, err error) {
-	if dir, err = filepath.Abs(dir); err != nil {
-		return none, err
-	}
-	path := filepath.Join(dir, SocketFile)
-	if len(path) > maxPath {
-		temporary, err := os.MkdirTemp("/tmp", "ace-") // $TMPDIR may be long too
-		if err != nil {
-			return none, err
-		}
-		defer os.RemoveAll(temporary)
-		link := filepath.Join(temporary, "identity")
-		if err := os.Symlink(dir, link); err != nil {
-			return none, err
-		}
-		path = filepath.Join(link, SocketFile)
-	}
-	return open(&net.UnixAddr{Net: "unix", Name: path})
 }

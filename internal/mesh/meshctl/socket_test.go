@@ -12,11 +12,12 @@ import (
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/mesh/custody"
+	"github.com/ace-toolkit/ace/internal/sys/unixsocket"
 )
 
 func TestCallThroughLongPath(t *testing.T) {
 	t.Parallel()
-	dir := filepath.Join(t.TempDir(), strings.Repeat("d", maxPath))
+	dir := filepath.Join(t.TempDir(), strings.Repeat("d", unixsocket.MaxPath))
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}

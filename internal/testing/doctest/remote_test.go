@@ -51,7 +51,7 @@ func TestRemoteGuide(t *testing.T) {
 		case "dockerfile":
 			// The client's hook must then reach the server with the token.
 			code = consoleScript(imageCommand.ReplaceAllString(code, "vm$$ $1") + fmt.Sprintf(
-				`vm$ ACE_MCP_TOKEN=$ACE_TOKEN SSL_CERT_FILE=%q ace mcp hook claude-code --http %s </dev/null; cat .mcp.json`, authority, proxy.URL))
+				`vm$ ace config set network.ca_file %q; ACE_MCP_TOKEN=$ACE_TOKEN ace mcp hook claude-code --http %s </dev/null; cat .mcp.json`, authority, proxy.URL))
 			blocks[i].expect = []string{proxy.URL + "/mcp"}
 		}
 		blocks[i].code = code
