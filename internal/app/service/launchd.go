@@ -39,6 +39,8 @@ func (d launchd) Restart() string {
 	return "launchctl bootstrap " + d.domain() + " " + view.ShellQuote(d.Path()) + " || launchctl kickstart -k " + d.target()
 }
 
+func (d launchd) EnableCommand() string { return "launchctl enable " + d.target() }
+
 func (d launchd) StopCommand() string { return "launchctl bootout " + d.target() }
 
 func (d launchd) PID(ctx context.Context) int {
@@ -60,7 +62,7 @@ func (d launchd) Available(ctx context.Context) bool {
 	return d.launchctl(ctx, "print", d.domain()) == nil
 }
 
-func (d launchd) revert(ctx context.Context, to State) (err error) {
+func (d launchd) Reload(ctx context.Context, to State) (err error) {
 	if to.Phase == Stopped {
 		err = d.Stop(ctx)
 	} else {
@@ -174,6 +176,10 @@ func xmlElement(name, text string) string {
 	return "<" + name + ">" + escaped.String() + "</" + name + ">"
 }
 
+// processType keeps launchd from throttling the CPU and I/O of a service that people and commands
+// wait for. The type Adaptive would need XPC (launchd.plist(5)).
+const processType = "<key>ProcessType</key><string>Interactive</string>"
+
 // agentPlist is formatted with the label, the arguments, the environment, the log, the seconds
 // from SIGTERM to SIGKILL and the umask. KeepAlive cannot select exit statuses (launchd.plist(5)),
 // so launchd restarts the agent after every exit, at most once per ThrottleInterval.
@@ -189,6 +195,7 @@ const agentPlist = `<?xml version="1.0" encoding="UTF-8"?>
 	<dict>
 %s	</dict>
 	<key>StandardErrorPath</key>%s
+	` + processType + `
 	<key>RunAtLoad</key><true/>
 	<key>KeepAlive</key><true/>
 	<key>ThrottleInterval</key><integer>60</integer>

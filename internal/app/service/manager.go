@@ -27,6 +27,8 @@ type Manager interface {
 	Logs() string
 	// Restart returns a command that starts the service again.
 	Restart() string
+	// EnableCommand returns a command that makes a disabled service start at login.
+	EnableCommand() string
 	// StopCommand returns a command that stops the service until the next restart or login.
 	StopCommand() string
 	// PID returns the service's process, or 0 if it has none or the manager does not answer.
@@ -47,8 +49,8 @@ type Manager interface {
 	Start(context.Context) error
 	// Stop stops the service until the next Start or login.
 	Stop(context.Context) error
-	// revert loads the definition that is in the file, and returns to an earlier state.
-	revert(context.Context, State) error
+	// Reload loads the definition that is in the file, and returns to an earlier state.
+	Reload(context.Context, State) error
 	// State returns what the service is doing. It fails if the manager does not answer.
 	State(context.Context) (State, error)
 	// Uninstall stops the service and removes its definition. It also works while the
@@ -165,7 +167,7 @@ func (s Snapshot) Restore(ctx context.Context) (tried bool, err error) {
 	if err := writeDefinition(s.manager.Path(), string(s.definition)); err != nil {
 		return true, err
 	}
-	return true, s.manager.revert(ctx, s.state)
+	return true, s.manager.Reload(ctx, s.state)
 }
 
 // representable reports whether an argument has no control characters other than line

@@ -18,13 +18,15 @@ import (
 
 // Renewal says how [Service.Renewed] updates a definition.
 type Renewal struct {
-	// Program, unless it is "", replaces an ace binary that is missing or is another file.
+	// Program, unless it is "", replaces an ace binary that is missing or is another file. The
+	// programs of the service then also find it in their PATH.
 	Program string
 	// If Listener.RunsProgram is set, a sandboxed unit loses its sandbox, and gets the umask and
 	// the variables of Listener that it lacks. No other field is used.
 	Listener Listener
 
 	stopTimeout time.Duration // the least time that the process gets to exit
+	path        string        // the new value of PATH, or ""
 }
 
 // Renewed returns the installed definition as this release needs it. It keeps the flags, the
@@ -34,7 +36,10 @@ func (s Service) Renewed(r Renewal) (string, error) {
 	if err != nil {
 		return "", fault.Wrap(fault.StorageFailed, err)
 	}
-	if !isOtherBinary(s.Parse(string(old)).Program(), r.Program) {
+
+	installed := s.Parse(string(old))
+	r.path = installed.renewedPath(r.Program)
+	if !isOtherBinary(installed.Program(), r.Program) {
 		r.Program = ""
 	}
 	r.stopTimeout = s.StopTimeout()
@@ -86,12 +91,27 @@ func (s systemd) renew(text string, r Renewal) (string, error) {
 		}
 		text = strings.Replace(text, "\nExecStart="+old+" ", "\nExecStart="+next+" ", 1)
 	}
+
+	if r.path != "" {
+		setting, err := unitVariable("PATH=" + r.path)
+		if err != nil {
+			return "", err
+		}
+		text = regexp.MustCompile(`(?m)^Environment=("PATH=([^"\\\n]|\\.)*"|PATH=\S*)\n`).ReplaceAllLiteralString(text, setting)
+	}
 	return renewUnit(raiseSeconds(text, `(?m)^TimeoutStopSec=(\d+)$`, r.stopTimeout), r.Listener)
 }
 
 func (d launchd) renew(text string, r Renewal) (string, error) {
 	if r.Program != "" {
 		text = strings.Replace(text, xmlElement("string", d.Parse(text).Program()), xmlElement("string", r.Program), 1)
+	}
+	if r.path != "" {
+		setting := xmlElement("key", "PATH") + xmlElement("string", r.path)
+		text = regexp.MustCompile(`<key>PATH</key>\s*<string>[^<]*</string>`).ReplaceAllLiteralString(text, setting)
+	}
+	if !strings.Contains(text, "<key>ProcessType</key>") {
+		text = strings.Replace(text, "<key>RunAtLoad</key>", processType+"\n\t<key>RunAtLoad</key>", 1)
 	}
 	return raiseSeconds(text, `<key>ExitTimeOut</key>\s*<integer>(\d+)<`, r.stopTimeout), nil
 }

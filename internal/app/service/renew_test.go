@@ -85,3 +85,16 @@ func TestCronUninstallRemovesOnlyItsEntries(t *testing.T) {
 		}
 	}
 }
+
+func TestRenewAddsAMissingProcessType(t *testing.T) {
+	current, err := launchd{}.ListenerText(Listener{Program: "/bin/ace"})
+	must(t, err)
+	released := strings.Replace(current, "\t"+processType+"\n", "", 1)
+	edited := strings.Replace(current, "Interactive", "Background", 1)
+
+	for old, want := range map[string]string{released: current, edited: edited} {
+		if got, err := (launchd{}).renew(old, Renewal{}); err != nil || got != want {
+			t.Errorf("%v: got\n%s", err, got)
+		}
+	}
+}

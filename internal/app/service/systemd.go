@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ace-toolkit/ace/internal/app/view"
 )
 
 // systemd manages a user unit.
@@ -22,6 +24,10 @@ func (s systemd) Path() string { return filepath.Join(s.ConfigDir, "systemd", "u
 func (s systemd) Logs() string { return "journalctl --user -u " + s.unit }
 
 func (s systemd) Restart() string { return "systemctl --user restart " + s.unit }
+
+func (s systemd) EnableCommand() string {
+	return "systemctl --user enable " + view.ShellQuote(s.Path())
+}
 
 func (s systemd) StopCommand() string { return "systemctl --user stop " + s.unit }
 
@@ -56,7 +62,7 @@ func (s systemd) Start(ctx context.Context) error {
 	return s.systemctl(ctx, "restart", s.unit)
 }
 
-func (s systemd) revert(ctx context.Context, to State) error {
+func (s systemd) Reload(ctx context.Context, to State) error {
 	if err := s.systemctl(ctx, "daemon-reload"); err != nil {
 		return err
 	}

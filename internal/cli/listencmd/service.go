@@ -51,7 +51,7 @@ loginctl enable-linger. For a system service, see ace listen unit.`,
 	}
 	o.addFlags(c)
 	var renew bool
-	c.Flags().BoolVar(&renew, "renew", false, "like ace service renew, for this listener alone and with its program")
+	c.Flags().BoolVar(&renew, "renew", false, "update, enable and restart this listener; it keeps its program")
 	return a.Leaf(c, 0, -1, []any{services.ServiceResult{}}, func(ctx context.Context, args []string) error {
 		if renew {
 			return renewService(ctx, a, c, args)
@@ -96,10 +96,11 @@ func newServiceRenewCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "renew",
 		Short: "Update and restart all your services after an upgrade",
-		Long: `Update, enable and restart the listeners, API servers, web pages and relays that
-you have installed as services, for all your identities. Each keeps its flags
-and its handler, and runs this ace binary from now on. A service loses a sandbox
-that would confine your handler or passphrase command.
+		Long: `Update and restart the listeners, API servers, web pages and relays that you
+have installed as services, for all your identities. Each keeps its flags and
+its handler, and runs this ace binary from now on. So does a handler that calls
+ace. A service loses a sandbox that would confine your handler or passphrase
+command. A disabled service stays disabled, and restarts only if it is running.
 
 If one service does not start, the others still do, and the command exits with
 30. Restart a system service with systemctl instead.`,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 )
 
 func TestServerWithoutManagerNamesItsCommand(t *testing.T) {
@@ -34,7 +35,7 @@ func TestServerUnderSystemd(t *testing.T) {
 			t.Fatalf("service %v: %v: %s", args, err, out)
 		}
 	}
-	socket := socketDir(t) + "/s"
+	socket := testnet.SocketDir(t) + "/s"
 	listens := func() bool {
 		conn, err := net.Dial("unix", socket)
 		return err == nil && conn.Close() == nil

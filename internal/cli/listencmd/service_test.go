@@ -17,15 +17,8 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/sys/unlock"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 )
-
-// socketDir returns a folder whose path is short enough for a socket.
-func socketDir(t *testing.T) string {
-	dir, err := os.MkdirTemp("", "ace")
-	clitest.Must(t, err)
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
-}
 
 // startDesktop starts a private session bus with a notification service. It returns the
 // bus's address and the notifications, one on each line.
@@ -33,7 +26,7 @@ func startDesktop(t *testing.T) (string, *clitest.LockedBuffer) {
 	if _, err := exec.LookPath("dbus-daemon"); err != nil || runtime.GOOS != "linux" {
 		t.Skip("needs dbus-daemon on Linux; .ci/run keyring installs it")
 	}
-	dir := socketDir(t)
+	dir := testnet.SocketDir(t)
 	address := "unix:path=" + filepath.Join(dir, "bus")
 	clitest.MustWrite(t, filepath.Join(dir, "bus.conf"), `<busconfig><type>session</type><listen>`+address+`</listen>
 <policy context="default"><allow send_destination="*" eavesdrop="true"/><allow eavesdrop="true"/><allow own="*"/></policy></busconfig>`)
@@ -81,7 +74,7 @@ func TestNotifyNamesTheSenderAndNoContent(t *testing.T) {
 func TestNotifyWaitsForTheDesktopAndKeepsReceiving(t *testing.T) {
 	t.Parallel()
 	address, shown := startDesktop(t)
-	late := filepath.Join(socketDir(t), "late")
+	late := filepath.Join(testnet.SocketDir(t), "late")
 	p := clitest.NewPair(t)
 	nameAlice(p)
 	l := p.Listen([]string{"DBUS_SESSION_BUS_ADDRESS=unix:path=" + late}, "--notify")
@@ -172,7 +165,7 @@ read -r _ || true`
 // startSystemd starts a private user manager for the pair's home. It returns a function that
 // runs a program in a session of that manager.
 func startSystemd(t *testing.T, p *clitest.Pair, variables ...string) func(program string, args ...string) (string, error) {
-	run := socketDir(t)
+	run := testnet.SocketDir(t)
 	env := append([]string{"HOME=" + p.Dir, "XDG_RUNTIME_DIR=" + run, "PATH=" + os.Getenv("PATH")}, variables...)
 	units := p.Path("units") // replaces the machine's user units
 	clitest.Must(t, os.Mkdir(units, 0o700))

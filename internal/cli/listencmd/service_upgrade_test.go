@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 )
 
 // installBinary puts a copy of source at path, as a package manager does.
@@ -48,7 +49,7 @@ func TestAllServicesAreUpgradedUnderSystemd(t *testing.T) {
 	}
 
 	relay, api, web := clitest.FreeAddress(t), clitest.FreeAddress(t), clitest.FreeAddress(t)
-	relayFlags := []string{"relay", "install", "--data", socketDir(t), "--upload-quota", "7MiB"}
+	relayFlags := []string{"relay", "install", "--data", testnet.SocketDir(t), "--upload-quota", "7MiB"}
 	ace(append(relayFlags, "--self-signed", relay)...)
 	key := "#" + ace("relay", "status", "--data", relayFlags[3], "--jq", ".certificate.fingerprint")
 	ace("init", "--yes", "--name", "bob", "--relay", "https://"+relay+key, "--contact", "open", "--accept", "text")
@@ -115,6 +116,12 @@ func TestAllServicesAreUpgradedUnderSystemd(t *testing.T) {
 		l.Close()
 	}
 	ace("service", "renew")
+
+	// A disabled service stays disabled, and runs only if it did before.
+	_, err = try("sh", "-ec", "cd .config/systemd/user; systemctl --user disable ace-*-api.service; systemctl --user disable --now ace-*-web.service")
+	clitest.Must(t, err)
+	says(ace("service", "renew"), "api\tbob\trestarted", "web\tbob\tdisabled")
+	says(run("status"), "API service is disabled", "web service has stopped", "systemctl --user enable")
 
 	moved := clitest.FreeAddress(t)
 	says(run(append(relayFlags, "--self-signed", moved)...), "replaces --self-signed "+relay, "ace identity move https://"+moved+key)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 )
 
 func TestWebServiceChecksItsAddresses(t *testing.T) {
@@ -28,7 +29,7 @@ func TestWebUnderSystemd(t *testing.T) {
 	bob := func(args ...string) (string, error) {
 		return try("ace", append([]string{"--as", "bob", "--quiet"}, args...)...)
 	}
-	out, err := bob("service", "install", "web", "--http", "unix:"+socketDir(t)+"/s", "--public-url", "https://ace.example", "--json")
+	out, err := bob("service", "install", "web", "--http", "unix:"+testnet.SocketDir(t)+"/s", "--public-url", "https://ace.example", "--json")
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

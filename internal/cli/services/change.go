@@ -60,7 +60,13 @@ type Change struct {
 	Takeover func(context.Context) error
 	// Held has the addresses that need not be free beforehand.
 	Held []service.Address
+
+	// keepDisabled leaves a disabled service disabled, and restarts it only if it was running.
+	keepDisabled bool
 }
+
+// staysStopped reports whether the change updates only the definition.
+func (c Change) staysStopped() bool { return c.keepDisabled && c.Before.Phase == service.Stopped }
 
 // Apply installs a definition, starts the service and waits until it is ready. If it
 // does not start, Apply restores the previous definition.
@@ -89,7 +95,13 @@ func (c Change) start(ctx context.Context) error {
 		}
 	}
 
-	if err := c.Service.Start(ctx); err != nil {
+	var err error
+	if c.keepDisabled {
+		err = c.Service.Reload(ctx, c.Before)
+	} else {
+		err = c.Service.Start(ctx)
+	}
+	if err != nil || c.staysStopped() {
 		return err
 	}
 	return awaitService(ctx, c.Service)
@@ -124,6 +136,9 @@ func RestartTimeout(s service.Service) time.Duration { return s.StopTimeout() + 
 
 // checkConflicts fails if another process has the port or the role that the service needs.
 func (c Change) checkConflicts(ctx context.Context) error {
+	if c.staysStopped() {
+		return nil
+	}
 	s := c.Service
 
 	// The lock of another listener would look like the service's own.

@@ -19,6 +19,8 @@ type RenewedService struct {
 	Path     string  `json:"path"`     // the file that defines the service
 	Running  bool    `json:"running"`
 	Problem  *string `json:"problem"` // why it was not renewed; otherwise null
+	// Disabled means that the owner has disabled the service, and that it stays so.
+	Disabled bool `json:"disabled,omitempty"`
 }
 
 // RenewedServices is the result of ace service renew.
@@ -41,6 +43,8 @@ func (r RenewedServices) Render(p *view.Page) {
 		outcome := "restarted"
 		if s.Problem != nil {
 			outcome = "failed"
+		} else if s.Disabled && !s.Running {
+			outcome = "disabled"
 		}
 
 		if p.TTY {
@@ -51,7 +55,7 @@ func (r RenewedServices) Render(p *view.Page) {
 	}
 }
 
-// RenewListener updates and restarts an identity's listener. The service keeps its path of ace.
+// RenewListener updates, enables and restarts an identity's listener. It keeps its path of ace.
 func (h *Host) RenewListener(ctx context.Context, id *app.Identity) (ServiceResult, error) {
 	s := h.Service(service.RoleListener, id.Name)
 	if !service.Installed(s) {
@@ -86,6 +90,7 @@ func (h *Host) RenewAll(ctx context.Context) (RenewedServices, error) {
 		if err != nil {
 			return RenewedServices{}, err
 		}
+		change.keepDisabled = change.Before.Disabled
 		changes = append(changes, change)
 	}
 
@@ -156,6 +161,7 @@ func (h *Host) applyRenewal(ctx context.Context, c Change) RenewedService {
 		Data:     s.Data,
 		Path:     s.Path(),
 		Running:  state.Running,
+		Disabled: c.keepDisabled,
 	}
 
 	if failure != nil {

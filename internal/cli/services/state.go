@@ -158,7 +158,7 @@ func (h *Host) serviceWarnings(s service.Service, d service.Definition, state se
 		warn(title+" is waiting for ace unlock, and receives nothing until then", advice)
 	}
 	if state.Disabled {
-		warn(title+" is disabled, so it does not start at the next login", renew)
+		warn(title+" is disabled, so it does not start at the next login", "to change that, run "+s.EnableCommand())
 	}
 
 	current, _ := Program() // an unknown program matches no file
