@@ -58,7 +58,9 @@ func TestApprovedMailForAConfinedAgentIsNotCalledDelivered(t *testing.T) {
 	namedClient(t, p, url, "helper", "--only", "team")
 	p.Env["ACE_AS"] = "alice"
 	p.Env["ACE_CONFIG"] = p.Write("policy.toml", "policy.rules = [{do = 'ask'}]")
+	p.Env["ACE_SENDER"] = "agent"
 	held := p.Must("send", "+helper", "first", "--jq", ".message_id")
+	delete(p.Env, "ACE_SENDER")
 
 	for _, verb := range []string{"approve", "show"} {
 		if got := p.Must("outbox", verb, held, "--jq", ".state"); got != "queued" {
@@ -69,6 +71,7 @@ func TestApprovedMailForAConfinedAgentIsNotCalledDelivered(t *testing.T) {
 
 	p.Env["ACE_AGENT"] = "helper"
 	p.Says(apperr.ExitOK, "first", "inbox", "list", "--unhandled")
+	p.Must("ack", held)
 	delete(p.Env, "ACE_AGENT")
 	p.Says(apperr.ExitOK, "delivered", "outbox", "show", held, "--jq", ".state")
 }

@@ -117,7 +117,7 @@ func outboxStates(h *host, before, after *view) string {
 		case was == nil:
 		case was.Attempts > e.Attempts || was.Attempts > 0 && was.FirstAttemptAt != e.FirstAttemptAt && !redated(was, e) && !progressed(was, e):
 			return fmt.Sprintf("%s had %d attempts, and now %d", e.MessageID, was.Attempts, e.Attempts)
-		case was.State == store.PendingApproval && e.Abandoned && isRevoked(e):
+		case (was.State == store.PendingApproval || was.Reason == delivery.ReasonApprovalExpired) && e.Abandoned && isRevoked(e):
 		case was.State == store.PendingApproval && e.Abandoned && h.owner.approved[e.MessageID]: // both in one step
 		case resent(was): // whatever has become of it since
 		case was.State != e.State && !slices.Contains(next[was.State], e.State):
