@@ -61,6 +61,9 @@ func (r result) setFailures(failures []news.Failure) {
 		if f.Kind == store.NewsExpired && !f.Retryable {
 			hint = "no receipt came in time; send it again as a new message if it still matters"
 		}
+		if f.Restored && !f.Retryable {
+			hint = "the message is from a backup, and may have arrived; ask the recipient before you send it again"
+		}
 		if f.Kind == store.NewsRejected && f.Retryable {
 			hint = "the recipient's machine had no key for the message; ace sends it again by itself, so do not send a new one"
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
 )
@@ -28,6 +29,9 @@ func (c *call) otherAgents(ctx context.Context) ([]object, error) {
 func (c *call) addSendWarnings(ctx context.Context, r result, out core.Outgoing) {
 	if out.ValidUntil != 0 && !out.Enforced {
 		r.members["deadlineWarning"] = "A recipient is not known to enforce deadlines, and may act on the message later."
+	}
+	if out.ValidUntil == 0 && c.args.has("validForSeconds") {
+		r.members["deadlineWarning"] = sentence(send.DeadlineNotAdded)
 	}
 	if c.args.has("idempotencyKey") {
 		if by := view.NewWrittenBy(c.sender.WriterOf(ctx, out)); by != nil {

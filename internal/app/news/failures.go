@@ -158,6 +158,9 @@ func (s *Reader) describeNews(f Failure) string {
 		return fmt.Sprintf("message %s to %s expired, and no receipt has been fetched; if %s finds none, send it again as a new message", id, peer, ace("pull"))
 	case f.Unchecked:
 		return fmt.Sprintf("message %s to %s expired, and no receipt has been fetched; to look for one, and otherwise send it again: %s", id, peer, ace("outbox retry "+id))
+	case f.Restored && !f.Retryable:
+		return fmt.Sprintf("message %s to %s had no receipt when your backup was made, and may or may not have arrived; "+
+			"ask before you send it again as a new message; to see what it was: %s", id, peer, ace("outbox show "+id))
 	case f.Kind == store.NewsExpired && !f.Retryable:
 		return fmt.Sprintf("message %s to %s expired without a receipt; send it again as a new message; to see what it was: %s", id, peer, ace("outbox show "+id))
 	case f.Restored:

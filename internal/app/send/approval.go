@@ -102,6 +102,10 @@ func (s *Sender) approve(ctx context.Context, out core.Outgoing, edited wire.Val
 		}
 		return out, apperr.SetHint(err, "%s; change rule %d with ace config edit and approve again, or run ace outbox deny %s", state, denied.Rule, out.MessageID)
 	}
+	lifetimeEnded := out.Reason == delivery.ReasonApprovalExpired && !IsOverdue(out, s.Now())
+	if lifetimeEnded && errors.Is(err, fault.InvalidArgument) {
+		return out, apperr.SetHint(err, "send a new message if it still matters; to see this one: ace outbox show %s", out.MessageID)
+	}
 	if err != nil {
 		return out, decisionError(err, out)
 	}

@@ -49,9 +49,15 @@ func (r *Request) checkValidFor(known config.Vocabulary) error {
 	return nil
 }
 
+// DeadlineNotAdded is the warning for a request with a deadline that repeats one without.
+const DeadlineNotAdded = "the message has no deadline, because it was already queued without one under this idempotency key"
+
 // warnOfUnenforced names the recipients that may ignore a deadline, each once per group.
-func (g *group) warnOfUnenforced(out core.Outgoing) {
+func (g *group) warnOfUnenforced(r Request, out core.Outgoing) {
 	if out.ValidUntil == 0 {
+		if r.ValidFor != 0 {
+			g.sender.app.Warn("%s", DeadlineNotAdded)
+		}
 		return
 	}
 

@@ -64,7 +64,7 @@ func (g *group) prepareAndCommit(ctx context.Context, items []*groupItem) {
 			item.Err = s.ExplainPolicy(ctx, threadError(item.Err, item.request))
 		} else if agents.TokenOf(ctx) == "" { // the caller of a server gets the warnings in its result
 			s.warnIf(s.AgentWarning(ctx, item.Outgoing))
-			g.warnOfUnenforced(item.Outgoing)
+			g.warnOfUnenforced(item.request, item.Outgoing)
 			if item.request.RequestID != "" {
 				s.warnIf(s.KeyWarning(ctx, item.Outgoing))
 			}

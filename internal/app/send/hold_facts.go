@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/view"
@@ -25,6 +27,8 @@ const (
 	maxNewerShown = 3
 	// maxSecretsNamed is how many secrets are described before the rest are counted.
 	maxSecretsNamed = 20
+	// maxSearchedBytes limits the search of a held file, which runs each time the file is shown.
+	maxSearchedBytes = 8 << 20
 )
 
 // HoldFacts is what the owner should know before deciding on a held message. The zero value
@@ -33,7 +37,9 @@ type HoldFacts struct {
 	Age           int64 // the seconds since the message was written
 	Overdue       bool  // see [IsOverdue]
 	LifetimeEnded bool  // the message can no longer be approved
-	Secrets       []string
+
+	Secrets        []string
+	PartlySearched bool // Secrets does not cover all of the message's file
 
 	Question *mailbox.Message // the message that the held one answers, or nil
 	Answer   *mailbox.Message // the newest other answer to Question, or nil
@@ -58,14 +64,38 @@ func HeldSecrets(out core.Outgoing) []string {
 	if !AwaitsOwner(out) {
 		return nil
 	}
+	return joinSecrets(out, nil)
+}
 
-	secrets := secretscan.DescribeAll(out.Body, "the body")
+// joinSecrets is [HeldSecrets] with further secrets that were found in the message's file.
+func joinSecrets(out core.Outgoing, inFile []string) []string {
+	secrets := append(secretscan.DescribeAll(out.Body, "the body"), inFile...)
 	for _, c := range room.Messages(out) {
 		if AwaitsOwner(c) && c.Secret != "" && !slices.Contains(secrets, c.Secret) {
 			secrets = append(secrets, c.Secret)
 		}
 	}
 	return limitSecrets(secrets)
+}
+
+// searchHeldFile describes the secrets at the start of a held message's file, and reports whether
+// it has searched all of it. An unreadable file is no error, because the owner must still be able
+// to deny the message.
+func (s *Sender) searchHeldFile(ctx context.Context, out core.Outgoing) (secrets []string, complete bool) {
+	if out.Type != file.ID {
+		return nil, true
+	}
+
+	lead := room.Lead(out)
+	content, err := s.Endpoint().OpenFile(ctx, lead.To, lead.MessageID)
+	if err != nil {
+		return nil, false
+	}
+	defer content.Close()
+
+	start, err := io.ReadAll(io.LimitReader(content, maxSearchedBytes+1))
+	complete = err == nil && len(start) <= maxSearchedBytes
+	return secretscan.DescribeFile(start), complete
 }
 
 func limitSecrets(secrets []string) []string {
@@ -85,7 +115,7 @@ func ListSecrets(secrets []string) string {
 	return strings.Join(secrets[:last], ", ") + " and " + secrets[last]
 }
 
-// Warnings returns a lower-case clause for each reason why the message may be out of date.
+// Warnings returns a lower-case clause for each reason to hesitate, except the secrets.
 // The clauses contain nothing that a peer wrote.
 func (f HoldFacts) Warnings() (warnings []string) {
 	if f.Age >= oldHoldSeconds {
@@ -102,6 +132,9 @@ func (f HoldFacts) Warnings() (warnings []string) {
 	}
 	if f.NewerCount > 0 {
 		warnings = append(warnings, fmt.Sprintf("the conversation has %s", view.Count(f.NewerCount, "newer message")))
+	}
+	if f.PartlySearched && len(f.Secrets) > 0 {
+		warnings = append(warnings, "the file may have more secrets, because not all of it was searched")
 	}
 	return warnings
 }
@@ -121,14 +154,17 @@ func (s *Sender) HoldFacts(ctx context.Context, out core.Outgoing) (HoldFacts, e
 		return HoldFacts{}, err
 	}
 
+	inFile, searchedAll := s.searchHeldFile(ctx, out)
+
 	now := s.Now()
 	overdue := IsOverdue(out, now)
 	facts := HoldFacts{
-		Age:           now - held.WrittenAt,
-		Overdue:       overdue,
-		LifetimeEnded: out.Reason == delivery.ReasonApprovalExpired && !overdue,
-		Secrets:       HeldSecrets(out),
-		Question:      question,
+		Age:            now - held.WrittenAt,
+		Overdue:        overdue,
+		LifetimeEnded:  out.Reason == delivery.ReasonApprovalExpired && !overdue,
+		Secrets:        joinSecrets(out, inFile),
+		PartlySearched: !searchedAll,
+		Question:       question,
 	}
 
 	start := held.Position

@@ -125,6 +125,9 @@ func (r OutgoingResult) renderPost(p *Page) {
 	id := p.PostOrMessageID(r.PostID, r.MessageID)
 	p.Line("%s %s to %s", r.ShownState(p), id, r.Audience())
 	r.ByState(p, func(state, members string) { p.Line("  %s: %s", state, members) })
+	if r.ValidUntil != 0 {
+		p.Line("valid until %s", p.Time(r.ValidUntil))
+	}
 	for _, line := range r.Mentions.Lines() {
 		p.Line("%s", line)
 	}

@@ -75,7 +75,7 @@ type Share struct {
 	RoomID string `json:"room_id"`
 	NamedMember
 	Posts int `json:"posts"`
-	// LeftOut counts the texts that were damaged or too large.
+	// LeftOut counts the texts that were damaged or too large, or had a deadline.
 	LeftOut int `json:"left_out"`
 	// Files counts the files among and after the shared texts. A share has no files.
 	Files int `json:"files_left_out"`
@@ -86,7 +86,7 @@ type Share struct {
 func (s Share) lines() []string {
 	lines := []string{fmt.Sprintf("Shared %s with %s.", Count(s.Posts, "post"), termtext.Line(s.PeerName))}
 	if s.LeftOut > 0 {
-		lines = append(lines, "Left out as damaged or too large: "+Count(s.LeftOut, "post")+".")
+		lines = append(lines, "Left out as damaged, too large or limited by a deadline: "+Count(s.LeftOut, "post")+".")
 	}
 	if s.Files > 0 {
 		lines = append(lines, "Left out, because only texts can be shared: "+Count(s.Files, "file")+".")

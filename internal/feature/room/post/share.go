@@ -34,14 +34,14 @@ const (
 var (
 	ErrNoRecipient    = errors.New("posts can be shared only with another present member")
 	ErrCannotReceive  = errors.New("the member's release of ace cannot receive shared posts")
-	ErrNothingToShare = errors.New("you have no text posts of that room")
+	ErrNothingToShare = errors.New("you have no text posts of that room that can be shared")
 	ErrUnreachable    = errors.New("the member is blocked or no longer a contact")
 )
 
 // Share is the result of [Posts.Share].
 type Share struct {
 	Posts   int
-	LeftOut int      // the texts that were damaged or too large
+	LeftOut int      // the texts that were damaged or too large, or had a deadline
 	Files   int      // the files among and after those texts, which a share cannot carry
 	Untold  []string // the ACE IDs of the members who cannot get the notice of the share
 }
@@ -160,7 +160,7 @@ func (tx Tx) chooseParts(room string, last int) (parts [][]string, leftOut int, 
 }
 
 // textOfPost returns a text post in the form of a share. It reports false if the post is
-// deleted or damaged.
+// deleted or damaged, or has a deadline, which a share cannot carry.
 func (tx Tx) textOfPost(postID string) (text sharedText, found bool, err error) {
 	p, found, err := tx.Store.Post(postID)
 	if err != nil {
@@ -176,17 +176,22 @@ func (tx Tx) textOfPost(postID string) (text sharedText, found bool, err error) 
 	}
 	var body wire.Value
 	var damaged error
+	var validUntil int64
 	if p.Own {
 		var e store.OutboxEntry
 		e, err = tx.Store.OutgoingMail(mail)
+		validUntil = e.ValidUntil
 		body, damaged = wire.Parse(e.Content, wire.MaxJSONDepth)
 		body, _ = body.Get("body")
 	} else {
 		var m store.Message
 		m, err = tx.Store.ReceivedMail(mail)
+		validUntil = m.ValidUntil
 		body, damaged = wire.Parse(m.Body, wire.MaxJSONDepth)
 	}
-	return sharedText{postRef{p.Author, p.Key}, p.WrittenAt, p.ReplyTo, TextOf(p.Type, body)}, damaged == nil, err
+
+	canShare := damaged == nil && validUntil == 0
+	return sharedText{postRef{p.Author, p.Key}, p.WrittenAt, p.ReplyTo, TextOf(p.Type, body)}, canShare, err
 }
 
 // partOf returns the current content of a share's task. It has no posts if all are deleted.
