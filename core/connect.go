@@ -106,6 +106,9 @@ func (e *Endpoint) connect(ctx context.Context, aceID, profileID, note string, b
 	if err := e.ensureContactSource(ctx, aceID, now); err != nil {
 		return Contact{}, err
 	}
+	if err := e.presence.EnsureListed(ctx, profileID); err != nil {
+		return Contact{}, err
+	}
 	row, err := e.node.SendRequest(ctx, request, now)
 	if err != nil {
 		return Contact{}, err

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"path/filepath"
 
+	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/internal/app/devrelay"
 )
@@ -39,11 +41,15 @@ func (a *App) followedRelay(stored string) string {
 }
 
 // saveFollowedRelay records that an identity has followed to another development relay, so
-// that it stays there when a third one starts.
-func (a *App) saveFollowedRelay(id *Identity, relay string) error {
+// that it stays there when a third one starts. The next send or pull publishes it there.
+func (a *App) saveFollowedRelay(ctx context.Context, endpoint *core.Endpoint, id *Identity, relay string) error {
 	stored := id.Settings.Relay
 	if !id.Settings.FollowDev || relay == stored || relay != a.followedRelay(stored) {
 		return nil
+	}
+
+	if err := endpoint.Store().Update(ctx, a.makeUpkeepDue); err != nil {
+		return err
 	}
 
 	saved := *id // see nameEcho
@@ -54,6 +60,23 @@ func (a *App) saveFollowedRelay(id *Identity, relay string) error {
 		}
 		return nil
 	})
+}
+
+// makeUpkeepDue dates a recent run of upkeep back by an hour; see [core.Endpoint.ClaimUpkeep].
+func (a *App) makeUpkeepDue(tx *store.Tx) error {
+	times, err := tx.UpkeepTimes()
+	if err != nil {
+		return err
+	}
+
+	const hour = 3600
+	due := a.Now() - hour
+	if times.Done == 0 || times.Done > due {
+		if err := tx.SetUpkeepDone(due); err != nil {
+			return err
+		}
+	}
+	return tx.SetUpkeepTried(0)
 }
 
 // echoName is the petname of the echo agent of a development relay.

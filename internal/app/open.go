@@ -210,7 +210,7 @@ func (s *Session) load(ctx context.Context, id *Identity, keys *keystore.Unlocke
 		}
 		return err
 	}
-	if err := a.saveFollowedRelay(id, c.Relay); err != nil {
+	if err := a.saveFollowedRelay(ctx, endpoint, id, c.Relay); err != nil {
 		a.Warn("cannot save %s as the relay of %s: %v", c.Relay, id.Name, err)
 	}
 	endpoint.AlsoWithhold(a.savedPolicy(id))

@@ -233,6 +233,36 @@ func (s *Service) EnsurePublished(ctx context.Context, now int64) error {
 	return s.NoteDisclosure(ctx)
 }
 
+// EnsureListed publishes if the descriptor lacks the installed version of a profile. A peer
+// drops a request for a profile that the carried descriptor lacks (05#contact-requests).
+func (s *Service) EnsureListed(ctx context.Context, profileID string) error {
+	enabled := s.listed()
+	i := slices.IndexFunc(enabled, func(p descriptor.Profile) bool { return p.ID == profileID })
+	if i < 0 {
+		return nil
+	}
+
+	var isListed bool
+	err := s.store.View(ctx, func(tx *store.Tx) error {
+		own, ok, err := tx.Own(store.OwnDescriptor)
+		if err != nil || !ok {
+			return err
+		}
+		agent, err := descriptor.DecodeStored(own.Raw)
+		if err != nil {
+			return err
+		}
+		isListed = slices.Contains(agent.Profiles, enabled[i])
+		return nil
+	})
+	if err != nil || isListed {
+		return err
+	}
+
+	_, err = s.Publish(ctx, PublishOptions{Unasked: true})
+	return err
+}
+
 // signLocally is a publication without a relay. Neighbours get the descriptor from links.
 func (p *Publication) signLocally(ctx context.Context) error {
 	err := p.store.Update(ctx, func(tx *store.Tx) error {

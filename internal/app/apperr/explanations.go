@@ -36,7 +36,7 @@ func Explanations() []Explanation {
 		{"decryption_failed", "the packet cannot be decrypted with the key that it names", "ask the sender to send it again"},
 		{"unknown_prekey", "the packet is encrypted to a key that the recipient does not have", "no action is needed; the sender retries with the published key"},
 		{"unsupported_schema", "the recipient has not installed this message type or its schema", "compare ace profile list on both sides, then enable the profile: ace profile install ID"},
-		{"invalid_body", "the message body does not match its schema or rules", "correct the body; to see the schema, run: ace profile show ID"},
+		{"invalid_body", "the message body does not match its schema or rules", "correct the body; to see the schema, run: ace profile show TYPE"},
 		{"replay_horizon", "the packet is too old for the recipient to rule out a replay", "no action is needed; the sender retries with a new timestamp"},
 		{"invalid_kel", "the key event log is malformed or has no usable signing key", "do not trust the identity until its owner publishes a valid log"},
 		{"kel_conflict", "the key event log contradicts the one already known for this identity", "ask the peer over another channel which log is theirs. If the identity is yours and you did not change its keys elsewhere, run ace identity recover"},

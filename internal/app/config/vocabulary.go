@@ -99,6 +99,17 @@ func (v Vocabulary) MessageType(name string) (*profile.Message, bool) {
 	return findNamed(v.messages(), name, func(msg *profile.Message) string { return msg.Type })
 }
 
+// ProfileOfType finds the profile that defines a message type, by the type's full or short name.
+func (v Vocabulary) ProfileOfType(name string) (*profile.Manifest, bool) {
+	message, _ := v.MessageType(name)
+	for _, m := range v {
+		if slices.Contains(m.Messages, message) {
+			return m, true
+		}
+	}
+	return nil, false
+}
+
 // messages returns the types that users can send, which excludes those of core.
 func (v Vocabulary) messages() (all []*profile.Message) {
 	for _, m := range v {

@@ -63,7 +63,8 @@ func (s *Service) connectError(ctx context.Context, peer, profile string, failed
 		return apperr.SetHint(failed, "enable the profile first: ace profile install %s && ace publish", profile)
 	}
 	if code == fault.InvalidArgument {
-		return apperr.SetHint(failed, "see which profiles the peer supports: ace lookup %s", peer)
+		return apperr.SetHint(failed, "see which profiles the peer supports: %s; if this one is missing, the peer must install and publish it; "+
+			"if it is listed, get the peer's manifest and run %s", s.Command("lookup "+peer), s.Command("profile install --replace FILE"))
 	}
 	if code != fault.NotPermitted {
 		return failed

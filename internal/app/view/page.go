@@ -32,9 +32,19 @@ type Page struct {
 	Say func(format string, args ...any)
 	// NameOf, if not nil, returns the petname or handle of a peer, or "".
 	NameOf func(aceID string) string
+	// CommandLine, if not nil, returns an ace command that acts as the reader's identity.
+	CommandLine func(args string) string
 
 	// During Layout, these record the lines from Head and the cells from Quote.
 	titles, quotes map[string]bool
+}
+
+// ownCommand returns a command for the reader to run.
+func (p *Page) ownCommand(args string) string {
+	if p.CommandLine == nil {
+		return "ace " + args
+	}
+	return p.CommandLine(args)
 }
 
 // Row writes one line of columns.

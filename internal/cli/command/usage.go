@@ -96,6 +96,12 @@ func commandLine(cmd *cobra.Command, args []string) string {
 	return line
 }
 
+// missingFlagHints says what to do instead of a flag that users expect from a related command.
+var missingFlagHints = map[string]string{
+	"ace ask --type":   "a question is a text; for another type, run ace send PEER --type TYPE --thread THREAD, and then ace wait message --thread THREAD",
+	"ace reply --type": "to answer with another type, run ace send PEER --type TYPE --thread THREAD, with the message's thread or else re:MESSAGE_ID",
+}
+
 // FlagError converts an error of the flag parser to a usage error with a hint.
 func (a *Invocation) FlagError(cmd *cobra.Command, err error) error {
 	a.Options.Command = cmd.CommandPath()
@@ -109,6 +115,9 @@ func (a *Invocation) FlagError(cmd *cobra.Command, err error) error {
 	typed := a.typedFlag(unknown)
 	name, _, _ := strings.Cut(typed, "=")
 	usage := apperr.Usagef("unknown flag: %s", name)
+	if hint := missingFlagHints[cmd.CommandPath()+" "+name]; hint != "" {
+		return apperr.SetHint(usage, "%s", hint)
+	}
 	if near := nearestFlag(cmd, strings.TrimLeft(name, "-")); near != "" {
 		return apperr.SetHint(usage, "did you mean --%s?", near)
 	}

@@ -32,7 +32,7 @@ func newProfileListCmd(a *command.Invocation) *cobra.Command {
 }
 
 func newProfileShowCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "show ID", Short: "Show a profile's message types and their schemas", ValidArgsFunction: a.Complete(1, command.ProfileValues)}
+	c := &cobra.Command{Use: "show ID|TYPE", Short: "Show a profile's message types and their schemas", ValidArgsFunction: a.Complete(1, command.ProfileValues)}
 	return a.Leaf(c, 1, 1, []any{profileResult{}}, func(_ context.Context, args []string) error { return runProfileShow(a, args[0]) })
 }
 
@@ -138,6 +138,9 @@ func runProfileShow(a *command.Invocation, name string) error {
 		return err
 	}
 	m, ok := known.Profile(name)
+	if !ok {
+		m, ok = known.ProfileOfType(name)
+	}
 	if !ok {
 		return unknownProfile(name)
 	}

@@ -75,7 +75,7 @@ func runConnect(ctx context.Context, a *command.Invocation, typed string, o conn
 		}
 		if o.wait {
 			if c, err = peers.Of(s).AwaitPermit(ctx, peer, view.StateAdmitted); err != nil {
-				return explainUnanswered(err, peers.Of(s).PeerArgument(ctx, peer))
+				return explainUnanswered(err, s, peers.Of(s).PeerArgument(ctx, peer))
 			}
 		}
 		return a.Print(view.NewContactResult(c))
@@ -83,9 +83,9 @@ func runConnect(ctx context.Context, a *command.Invocation, typed string, o conn
 }
 
 // explainUnanswered adds a hint if --timeout expired before the peer answered.
-func explainUnanswered(err error, peer string) error {
+func explainUnanswered(err error, s *app.Session, peer string) error {
 	if errors.Is(err, apperr.ErrDeadline) {
-		return apperr.SetHint(err, "the peer has not answered yet, which it does with ace pull and ace contact accept; wait for the answer with ace wait contact %s", peer)
+		return apperr.SetHint(err, "the peer has not answered yet, which it does with ace pull and ace contact accept; wait for the answer with %s", s.Command("wait contact "+peer))
 	}
 	return err
 }

@@ -240,7 +240,7 @@ func TestInvitationAfterMail(t *testing.T) {
 		t.Errorf("an altered invitation: %+v", r)
 	}
 	s.Says(0, "you can already write", "--as", "bob", "contact", "import", file, "--connect")
-	if out := s.Must("--as", "bob", "wait", "contact", "ann"); strings.Contains(out, "wait contact") || !strings.Contains(out, "ace send ann") {
+	if out := s.Must("--as", "bob", "wait", "contact", "ann"); strings.Contains(out, "wait contact") || !strings.Contains(out, "ace --as bob send ann") {
 		t.Error(out)
 	}
 	s.Says(0, "relayed", "--as", "ann", "send", "bob", "hello") // fetches the request

@@ -225,3 +225,24 @@ func TestConcurrentInitsAndNinthHandle(t *testing.T) {
 	s.Says(apperr.ExitOK, "@ninth@", "--as", "ninth", "publish")
 	s.Says(apperr.ExitUsage, "requires --dev", "relay", "serve", "--no-limits")
 }
+
+func TestContactsMeetAgainAtTheNextDevRelay(t *testing.T) {
+	s := clitest.NewStage(t)
+	first := serveWith(t, s.IO(""), "--dev")
+	s.Must("init", "--name", "ann", "--relay", "dev")
+	bob := s.Must("init", "--name", "bob", "--relay", "dev", "--contact", "open", "--accept", "text", "--jq", ".ace_id")
+	pullBoth := func() {
+		s.Must("--as", "bob", "pull")
+		s.Must("--as", "ann", "pull")
+	}
+	s.Must("--as", "ann", "connect", bob)
+	pullBoth()
+
+	serveWith(t, s.IO(""), "--dev")
+	first.stop()
+	pullBoth()
+	pullBoth()
+
+	s.Must("--as", "ann", "send", bob, "still there?")
+	s.Says(apperr.ExitOK, "1 message", "--as", "bob", "pull")
+}
