@@ -43,6 +43,7 @@ func (c featureContacts) Pairings() ([]feature.Pairing, error) {
 			ExpiresAt:    p.ExpiresAt,
 			Peer:         p.Peer,
 			PeerName:     p.PeerName,
+			OwnName:      p.OwnName,
 			WasContact:   p.WasContact,
 			GuardedNames: p.GuardedNames,
 		}

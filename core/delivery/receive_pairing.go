@@ -7,6 +7,7 @@ import (
 	"github.com/ace-toolkit/ace/core/admission"
 	"github.com/ace-toolkit/ace/core/internal/peers"
 	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/feature"
 )
 
@@ -131,6 +132,10 @@ func (in *incoming) finishJoin(tx *store.Tx, row store.Contact) (handled bool, e
 	join := joins[len(joins)-1]
 	in.result.Pairing = true
 	if rejected {
+		if handled, err := in.refuseEarlierJoin(tx, joins, word); err != nil || handled {
+			return handled, err
+		}
+
 		switch word {
 		case PairingUsed, PairingExpired, PairingCancelled:
 			join.State = word
@@ -147,6 +152,43 @@ func (in *incoming) finishJoin(tx *store.Tx, row store.Contact) (handled bool, e
 	}
 	in.accept = in.contact.Kind == admission.Request
 	return true, in.admit(tx, row)
+}
+
+// refuseEarlierJoin applies the refusal of a link to an earlier join, if it may answer that one.
+// joins await the sender's reply, oldest first. A refusal does not name its link, but the inviter
+// answers requests in order. The contact stays pending for the newest join, whose request is
+// repeated in case the refusal was meant for it.
+func (in *incoming) refuseEarlierJoin(tx *store.Tx, joins []Pairing, word string) (handled bool, err error) {
+	refusesLink := word == PairingUsed || word == PairingExpired || word == PairingCancelled
+	newest := len(joins) - 1
+	if !refusesLink || joins[newest].State != PairingWaiting {
+		return false, nil
+	}
+
+	requestedAt, err := tx.RequestRepeated(in.packet.From)
+	if err != nil {
+		return false, err
+	}
+
+	for i, join := range joins[:newest] {
+		// A join is not repeated while a later one waits.
+		requestHadExpired := in.packet.Timestamp > joins[i+1].CreatedAt+wire.ContactRequestTTLSeconds
+		if requestHadExpired {
+			continue
+		}
+
+		if join.State == PairingWaiting {
+			join.State = PairingClosed // an acceptance still completes it
+			if err := join.save(tx); err != nil {
+				return false, err
+			}
+			return true, tx.SetRequestRepeated(in.packet.From, 0)
+		}
+
+		// The relay may have held two requests of the closed join.
+		handled = requestedAt == 0
+	}
+	return handled, nil
 }
 
 // replyRefused makes one attempt to tell the holder of a link why it no longer works.

@@ -74,6 +74,7 @@ type Pairing struct {
 	ExpiresAt int64
 	Peer      string
 	PeerName  string // untrusted
+	OwnName   string // the display name that this identity gave
 	// PendingPetname is the petname that the pairing will give, or "" once it has ended.
 	PendingPetname string
 	// WasContact says that the peer was admitted before this pairing.
