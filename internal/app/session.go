@@ -44,6 +44,8 @@ type Session struct {
 	current opened
 	lease   *lease   // of current
 	retired []*lease // of the endpoints that wait to be closed, oldest first
+
+	typedNames sync.Map // by ACE ID; see [Session.NoteTypedName]
 }
 
 // opened is the part of a session that a change of keys or settings replaces.

@@ -10,3 +10,9 @@ func (a *App) Settle(ctx context.Context, s *Session) (*Session, error) {
 	}
 	return a.settled(ctx, s, true)
 }
+
+// SettleRestored does for a session from [App.OpenLocal] what a restored identity needs before it
+// sends or fetches. The session stays open if that fails.
+func (s *Session) SettleRestored(ctx context.Context) error {
+	return s.app.settleRestored(ctx, s, true)
+}

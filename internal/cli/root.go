@@ -71,7 +71,7 @@ func entries() []entry {
 		{groupMessages, []string{"tui"}, tuicmd.NewTUICmd},
 		{groupMessages, []string{"web"}, webcmd.NewWebCmd},
 		{groupMessages, []string{"inbox"}, mailboxcmd.InboxCmd(tuicmd.Open)},
-		{groupMessages, []string{"read"}, mailboxcmd.NewReadCmd},
+		{groupMessages, []string{"read"}, newReadCmd},
 		{groupMessages, []string{"reply"}, mailboxcmd.NewReplyCmd},
 		{groupMessages, []string{"file"}, filecmd.NewFileCmd},
 		{groupMessages, []string{"search"}, mailboxcmd.NewSearchCmd},
@@ -113,6 +113,8 @@ func entries() []entry {
 		{"", []string{"interop"}, newInteropCmd},
 	}
 }
+
+func newReadCmd(a *command.Invocation) *cobra.Command { return mailboxcmd.NewReadCmd(a, roomcmd.Read) }
 
 func newMCPCmd(a *command.Invocation) *cobra.Command { return mcpcmd.NewMCPCmd(a, version().Version) }
 

@@ -28,6 +28,9 @@ type Hinted struct {
 	Hint string
 	// Advice is Hint as data, or nil for a plain hint.
 	Advice *advice.Advice
+	// Typed is a word that names nothing, and Meant has the words that can replace it.
+	Typed string
+	Meant []string
 }
 
 func (e *Hinted) Error() string { return e.err.Error() }
@@ -40,6 +43,23 @@ func SetHint(err error, format string, args ...any) error {
 		return nil
 	}
 	return &Hinted{err: err, Hint: fmt.Sprintf(format, args...)}
+}
+
+// Suggest gives an error the hint that the user may have meant other words than typed. A command
+// adds the corrected command line. Suggest returns err unchanged if there are no such words.
+func Suggest(err error, typed string, meant []string) error {
+	if err == nil || len(meant) == 0 {
+		return err
+	}
+	return &Hinted{err: err, Hint: "did you mean " + strings.Join(meant, " or ") + "?", Typed: typed, Meant: meant}
+}
+
+// Suggestions returns the words that [Suggest] has put into the hint of err.
+func Suggestions(err error) (typed string, meant []string) {
+	if hinted, ok := errors.AsType[*Hinted](err); ok {
+		return hinted.Typed, hinted.Meant
+	}
+	return "", nil
 }
 
 // Advise is [SetHint] for advice, which another front end can render again for its own reader.

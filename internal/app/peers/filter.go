@@ -2,6 +2,7 @@ package peers
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -20,18 +21,64 @@ func (s *Service) ParseFilter(ctx context.Context, text string) (f mailbox.Filte
 	if f, warnings, err = mailbox.ParseFilter(text, time.Unix(s.Now(), 0)); err != nil {
 		return f, nil, &apperr.StatusError{Status: apperr.ExitUsage, Err: err}
 	}
+
+	if f.Received && f.Peer != "" {
+		if f, err = s.selectOwnPosts(ctx, f); err != nil {
+			return f, nil, err
+		}
+	}
+
 	f, more, err := s.ResolveFilter(ctx, f)
 	return f, append(warnings, more...), err
+}
+
+// selectOwnPosts turns a filter whose typed sender is this identity's name in a room into one for
+// its posts there. The name may lack its room if it means nothing else.
+func (s *Service) selectOwnPosts(ctx context.Context, f mailbox.Filter) (mailbox.Filter, error) {
+	roomName, name := cutMember(f.Peer)
+	peer, unknown := s.resolveOffline(ctx, f.Peer)
+	isOwnMember := roomName != "" && peer == s.ACEID()
+	if !isOwnMember && !errors.Is(unknown, fault.UnknownPeer) {
+		return f, nil
+	}
+
+	list, err := s.Rooms().List(ctx)
+	if err != nil {
+		return f, err
+	}
+
+	var address string
+	var meant []string
+	for _, in := range list {
+		own, known := in.Member(s.ACEID())
+		if known && own.Name == name && (roomName == "" || roomName == in.Name) {
+			address = room.Address(in.ID)
+			meant = append(meant, in.Name+"/"+name)
+		}
+	}
+	if len(meant) > 1 {
+		return f, apperr.Suggest(unknown, f.Peer, meant)
+	}
+
+	if address != "" {
+		f.Peer = address
+		f.Received = false
+		f.Sent = true
+	}
+	return f, nil
 }
 
 // ResolveFilter replaces the typed peer, type and thread of f with their full forms.
 // An unknown type is only a warning, because messages outlive their profile.
 func (s *Service) ResolveFilter(ctx context.Context, f mailbox.Filter) (_ mailbox.Filter, warnings []string, err error) {
+	typed := f.Peer
 	if f.Agent = s.OwnAgent(ctx, f.Peer); f.Agent != "" {
 		f.Peer = s.ACEID()
 	} else if f.Peer, err = s.resolveOffline(ctx, f.Peer); err != nil {
 		return f, nil, err
 	}
+	s.NoteTypedName(f.Peer, typed)
+
 	if f.Thread, err = s.Mailbox().ResolveThreadLabel(ctx, f.Thread); err != nil || f.Type == "" {
 		return f, nil, err
 	}
@@ -67,7 +114,10 @@ func (s *Service) ResolveSource(ctx context.Context, typed string) (string, erro
 	if address, err := s.storedRoom(ctx, typed); address != "" || err != nil {
 		return address, err
 	}
-	return s.Resolve(ctx, typed)
+
+	id, err := s.Resolve(ctx, typed)
+	s.NoteTypedName(id, typed)
+	return id, s.SuggestRoom(ctx, err, typed)
 }
 
 // storedRoom returns the address of the room with a name or an address, or "". A contact
@@ -100,7 +150,7 @@ func (s *Service) resolveOffline(ctx context.Context, typed string) (string, err
 	case err != nil:
 		return "", err
 	case len(peers) == 0:
-		return "", unknown
+		return "", s.SuggestRoom(ctx, unknown, typed)
 	case len(peers) > 1:
 		ambiguous := apperr.Usagef("%.80q names %d peers", typed, len(peers))
 		return "", apperr.SetHint(ambiguous, "give the whole handle, such as %s or %s", peers[0].Handle, peers[1].Handle)
@@ -116,7 +166,8 @@ func (s *Service) resolveKnown(ctx context.Context, typed string) (string, error
 	id, err := s.Mailbox().PeerWithHandle(ctx, typed)
 	if id == "" && err == nil {
 		unknown := fault.New(fault.UnknownPeer, "the handle %.80q has not been looked up yet", typed)
-		return "", apperr.SetHint(unknown, "run ace lookup with it once, or use the peer's name from ace contact list")
+		err = apperr.SetHint(unknown, "run ace lookup with it once, or use the peer's name from ace contact list")
+		return "", s.suggestPeer(ctx, err, typed)
 	}
 	return id, err
 }

@@ -32,6 +32,7 @@ type session interface {
 	LeaveToOwner(action app.OwnerAction) error
 	Mailbox() *mailbox.Mailbox
 	Neighbours(ctx context.Context) []string
+	NoteTypedName(aceID, typed string)
 	Now() int64
 	Reader() advice.Reader
 	Relay() string

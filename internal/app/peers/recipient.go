@@ -22,7 +22,9 @@ func (s *Service) ResolveRecipient(ctx context.Context, typed string) (string, e
 	case address != "" || err != nil:
 		return address, err
 	case !addressed:
-		return s.ResolveOther(ctx, typed)
+		id, err := s.ResolveOther(ctx, typed)
+		s.NoteTypedName(id, typed)
+		return id, s.SuggestRoom(ctx, err, typed)
 	}
 	name, err := agents.ParseName(name)
 	if err != nil {
@@ -33,6 +35,7 @@ func (s *Service) ResolveRecipient(ctx context.Context, typed string) (string, e
 		if id, err = s.Resolve(ctx, peer); err != nil {
 			return "", err
 		}
+		s.NoteTypedName(id, peer)
 	}
 	return id + "+" + name, nil
 }

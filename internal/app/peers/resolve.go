@@ -12,7 +12,6 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/view"
-	"github.com/ace-toolkit/ace/internal/text/termtext"
 	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
@@ -28,7 +27,7 @@ func (s *Service) Resolve(ctx context.Context, typed string) (string, error) {
 		if err := s.refuseTypo(ctx, typed); err != nil {
 			return "", err
 		}
-		s.app.Say(ownRelayNotice, termtext.Line(typed), address)
+		s.sayOwnRelay(ctx, typed, id)
 	}
 	if address == "" || !errors.Is(err, fault.UnknownPeer) || isUndecidedName(err) {
 		return id, err
@@ -45,10 +44,10 @@ func (s *Service) Resolve(ctx context.Context, typed string) (string, error) {
 	id, failed := s.resolveName(ctx, address)
 	switch {
 	case failed == nil:
-		s.app.Say(ownRelayNotice, termtext.Line(typed), address)
+		s.sayOwnRelay(ctx, typed, id)
 		return id, nil
 	case strings.Contains(typed, "@"):
-		return "", failed
+		return "", s.suggestPeer(ctx, failed, typed)
 	}
 	return "", err // the word is more likely a mistyped petname
 }
@@ -118,10 +117,8 @@ func (s *Service) firstMeaning(ctx context.Context, typed string) (string, error
 	case errors.Is(err, fault.UnknownPeer) && userinput.IsIDPrefix(typed):
 		return "", apperr.SetHint(apperr.Usagef("%q is not the start of a known peer's ID", typed), "give the full ACE ID, or @name@host")
 	case errors.Is(err, fault.UnknownPeer) && !strings.Contains(typed, "@"):
-		if members := s.membersNamed(ctx, userinput.Trim(typed)); len(members) > 0 {
-			return "", apperr.SetHint(err, "did you mean %s? A member of a room is named ROOM/MEMBER", strings.Join(members, " or "))
-		}
-		return "", apperr.SetHint(err, "a peer is an ACE ID, @name@host, a handle at your relay, or a name given with ace contact name")
+		err = apperr.SetHint(err, "a peer is an ACE ID, @name@host, a handle at your relay, or a name given with ace contact name")
+		return "", s.suggestPeer(ctx, err, typed)
 	case errors.Is(err, fault.UnknownPeer):
 		return "", fmt.Errorf("cannot find %.80q: %w", userinput.Peer(typed), err)
 	case strings.Contains(typed, "@") && fault.CodeOf(err).Category() == fault.Transient:

@@ -63,18 +63,6 @@ func (s *Service) RoomAddress(ctx context.Context, typed string) (string, error)
 	return room.Address(r.ID), nil
 }
 
-// membersNamed returns names such as team/bob for the other members who have a typed name in
-// the rooms to which this identity belongs. The name may start with that of its room.
-func (s *Service) membersNamed(ctx context.Context, typed string) (found []string) {
-	list, _ := s.Rooms().List(ctx) // they only improve a hint
-	for _, in := range list {
-		if m, ok := in.Named(strings.TrimPrefix(typed, in.Name+"/")); ok && in.State == room.Joined && !m.Gone && m.ACEID != s.ACEID() {
-			found = append(found, in.Name+"/"+m.Name)
-		}
-	}
-	return found
-}
-
 // JoinOfRoom returns the newest join that waits for a room that may get a name.
 func (s *Service) JoinOfRoom(ctx context.Context, name string) (core.Pairing, bool) {
 	list, _ := s.WaitingJoins(ctx) // the caller's next step reports a broken store

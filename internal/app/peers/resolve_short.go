@@ -117,9 +117,6 @@ func (s *Service) isStrangersHandle(ctx context.Context, typed, id string) bool 
 	return err != nil || c.State != view.StateAdmitted
 }
 
-// ownRelayNotice tells the user whose address a bare handle is.
-const ownRelayNotice = "%s is %s, at your own relay"
-
 // namesakeHint says how to name either meaning of a bare handle.
 const namesakeHint = "give %s for your contact, or %s for the handle at your own relay"
 

@@ -33,6 +33,10 @@ func (r Service) Welcome(ctx context.Context, in room.Room, wanted string) []str
 			lines = append(lines, fmt.Sprintf("This room keeps its name %s. If a policy rule uses that name, only a person can change it: %s", in.Name, rename))
 		}
 	}
+
+	if note := r.AfterJoin(ctx, in, r.s.ACEID()); note != "" {
+		lines = append(lines, note)
+	}
 	return append(lines, "Next: "+r.s.Command("send "+in.Name+` "Hello"`))
 }
 

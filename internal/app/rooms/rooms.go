@@ -56,7 +56,8 @@ func (r Service) Find(ctx context.Context, typed string) (room.Room, error) {
 			typed, termtext.Line(cmp.Or(r.petname(ctx, join.Owner), view.ShortID(join.Owner)))),
 			"the owner must run ace pull or ace listen; then try again, or see %s", r.s.Command("room list"))
 	}
-	return found, apperr.SetHint(missing, "list your rooms: %s; %s", r.s.Command("room list"), AfterLostData)
+	err = apperr.SetHint(missing, "list your rooms: %s; %s", r.s.Command("room list"), AfterLostData)
+	return found, r.peers.SuggestRoom(ctx, err, typed)
 }
 
 // pendingJoin returns a join whose room may get a typed name or ID. A link does not reveal

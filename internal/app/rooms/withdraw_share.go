@@ -106,9 +106,9 @@ func (r Service) Share(ctx context.Context, in room.Room, peer string, last int)
 	}, nil
 }
 
-// HowToShare returns the sentence that tells an owner how a new member gets earlier posts. It is
+// howToShare returns the sentence that tells an owner how a new member gets earlier posts. It is
 // "" for anybody else, and if the room has no posts.
-func (r Service) HowToShare(ctx context.Context, in room.Room, peer string) string {
+func (r Service) howToShare(ctx context.Context, in room.Room, peer string) string {
 	m, _ := in.Member(peer)
 	if in.Owner != r.s.ACEID() || peer == in.Owner || !in.Has(peer) {
 		return ""
@@ -125,7 +125,7 @@ func (r Service) Hint(ctx context.Context, e Entry) string {
 	switch {
 	case e.Kind == room.EntryJoined:
 		in, _, _ := r.s.Rooms().Find(ctx, e.Room.ID) // it is only advice
-		return r.HowToShare(ctx, in, e.Member.ID)
+		return r.AfterJoin(ctx, in, e.Member.ID)
 	case e.Kind == room.EntryOwner && e.Member.Own:
 		return r.howToGetCodes(ctx, e.Room.Name)
 	case e.Kind == room.EntryShared && e.Details.Other == r.s.ACEID():

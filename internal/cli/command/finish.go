@@ -50,7 +50,7 @@ func (a *Invocation) Finish(ctx context.Context, err error) (status int) {
 		return reported.Status
 	}
 	err = CauseOf(ctx, err)
-	a.printError(err)
+	a.printError(a.withMeantCommand(err))
 	return apperr.ExitOf(err)
 }
 

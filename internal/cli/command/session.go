@@ -29,3 +29,11 @@ func (a *Invocation) peerName(aceID string) string {
 	peer, _ := s.Mailbox().PeerNames(ctx, aceID)
 	return cmp.Or(peer.Petname, peer.Handle)
 }
+
+// typedName returns the name by which the command line calls a peer, or "".
+func (a *Invocation) typedName(aceID string) string {
+	if s := a.session.Load(); s != nil {
+		return s.TypedName(aceID)
+	}
+	return ""
+}

@@ -32,13 +32,13 @@ type Source struct {
 func (a *Invocation) Sources(ctx context.Context, paths []string, name string, text []string, o TextOptions) (sources []Source, err error) {
 	caption := ""
 	if len(paths) > 0 && len(text) > 0 && text[0] != "" {
-		body, err := a.TextBody(text, o)
+		body, err := a.readTextBody(text, o)
 		if err != nil {
 			return nil, err
 		}
 		caption = profile.TextOf(body)
-		if info, err := os.Stat(caption); err == nil && info.Mode().IsRegular() {
-			a.Warn("%q is the caption; to send that file too, repeat --file", caption)
+		if isRegularFile(caption) {
+			a.Warn("%q is the caption; %s", caption, cmp.Or(a.GlobHint(), "to send that file too, repeat --file"))
 		}
 	}
 	for _, typed := range paths {

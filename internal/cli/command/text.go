@@ -68,6 +68,13 @@ func WithEncodingHint(err error) error {
 // TextBody returns the body of a text message from an optional TEXT argument. If
 // that is missing or "-", it reads standard input and drops the final line break.
 func (a *Invocation) TextBody(text []string, o TextOptions) (wire.Value, error) {
+	if len(text) > 0 {
+		a.warnOfFileAsText(text[0])
+	}
+	return a.readTextBody(text, o)
+}
+
+func (a *Invocation) readTextBody(text []string, o TextOptions) (wire.Value, error) {
 	switch {
 	case len(text) > 0 && text[0] != "-":
 		return o.Body(text[0])

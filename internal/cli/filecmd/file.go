@@ -4,6 +4,8 @@ package filecmd
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
 	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 )
 
@@ -33,7 +36,8 @@ func newListCmd(a *command.Invocation) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list [--fail-empty]",
 		Short: "List incoming and outgoing files",
-		Long:  "List the files in both directions, oldest first, with their progress.",
+		Long: `List the files in both directions, oldest first, with their progress. At a
+terminal, the command first fetches for at most 2 seconds.`,
 	}
 	c.Flags().BoolVar(&failEmpty, "fail-empty", false, "exit with status 3 if the list is empty")
 	return a.Leaf(c, 0, 0, []any{fileList{}}, func(ctx context.Context, _ []string) error {
@@ -42,19 +46,32 @@ func newListCmd(a *command.Invocation) *cobra.Command {
 			return err
 		}
 		defer s.Close()
-		all, err := files.Of(s).List(ctx, "")
+
+		_, finishFetch := a.FetchFirst(ctx, s)
+		defer finishFetch()
+
+		list, err := listFiles(ctx, a, s)
 		if err != nil {
 			return err
 		}
-		if all, err = files.Of(s).FoldPosts(ctx, all); err != nil {
-			return err
-		}
-		list := fileList{}
-		for _, f := range all {
-			list = append(list, newFileResult(f, a.RunByAgent()))
-		}
 		return a.PrintList(list, len(list), failEmpty)
 	})
+}
+
+func listFiles(ctx context.Context, a *command.Invocation, s *app.Session) (fileList, error) {
+	all, err := files.Of(s).List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	if all, err = files.Of(s).FoldPosts(ctx, all); err != nil {
+		return nil, err
+	}
+
+	list := fileList{}
+	for _, f := range all {
+		list = append(list, newFileResult(f, a.RunByAgent()))
+	}
+	return list, nil
 }
 
 func newShowCmd(a *command.Invocation) *cobra.Command {
@@ -107,8 +124,24 @@ func withFile(a *command.Invocation, do func(context.Context, *app.Session, core
 		defer s.Close()
 		f, err := files.Of(s).Find(ctx, args[0])
 		if err != nil {
-			return err
+			return apperr.Suggest(err, args[0], idsOfFilesNamed(ctx, a, s, args[0]))
 		}
 		return do(ctx, s, f)
 	}
+}
+
+// maxSuggestions limits the files that a hint names.
+const maxSuggestions = 3
+
+// idsOfFilesNamed returns the short IDs of the newest files that ace file list shows with a name.
+// A name never selects a file, because any sender can choose the same one.
+func idsOfFilesNamed(ctx context.Context, a *command.Invocation, s *app.Session, name string) (ids []string) {
+	list, _ := listFiles(ctx, a, s) // it only improves an error
+	for _, f := range slices.Backward(list) {
+		named := f.Untrusted.Name != nil && strings.EqualFold(*f.Untrusted.Name, name)
+		if named && len(ids) < maxSuggestions {
+			ids = append(ids, f.MessageID[:view.MessageIDShown])
+		}
+	}
+	return ids
 }

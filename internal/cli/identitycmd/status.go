@@ -27,6 +27,9 @@ messages and contact requests. If you have an agent or a handler, it also counts
 the messages that they have not handled. In a pipe and in JSON, "unread" is that
 second number.
 
+At a terminal, the command first fetches new messages for at most 2 seconds. In
+a pipe and in JSON, it fetches none and says when they were last fetched.
+
 You are reachable if your signing key is valid, the relay confirms your
 registration, and your entry at the relay has not expired. An unreachable
 relay is reported as a warning; the command still succeeds.
@@ -55,8 +58,9 @@ type statusResult struct {
 	Contact             string                `json:"contact"`
 	OpenFor             view.ExpectedRequests `json:"open_for"`
 	Dev                 bool                  `json:"dev"`
-	Unread              int                   `json:"unread"` // not handled
-	Unseen              int                   `json:"unseen"` // in the inbox, and not opened by a person
+	Unread              int                   `json:"unread"`          // not handled
+	Unseen              int                   `json:"unseen"`          // in the inbox, and not opened by a person
+	LastFetchedAt       *int64                `json:"last_fetched_at"` // now if a receiver is connected; null if unknown
 	OutboxPending       int                   `json:"outbox_pending"`
 	ContactRequests     int                   `json:"contact_requests"`
 	ApprovalsPending    int                   `json:"approvals_pending"`
@@ -70,6 +74,7 @@ type statusResult struct {
 
 	Rooms view.RoomList `json:"rooms,omitempty"` // and the invitations to rooms
 
+	current   bool     // the command or a connected receiver has fetched everything
 	automatic bool     // an agent or a handler reads the mail
 	holds     []string // the messages that the owner can approve
 	keys      string   // whether ace unlock is in effect or would help, or ""
@@ -119,6 +124,9 @@ func (r statusResult) Render(p *view.Page) {
 	r.Rooms.Rows(p)
 	r.Receiver.Render(p)
 	r.Mesh.Render(p)
+	if r.Relay != nil && !(p.TTY && r.current) {
+		p.Row("last fetched", p.TimeOr(r.LastFetchedAt))
+	}
 	for _, w := range r.Warnings {
 		p.Row("warning", termtext.Line(w))
 	}
@@ -133,6 +141,14 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 		return err
 	}
 	defer s.Close()
+
+	var fetched bool
+	if !offline {
+		var finishFetch func()
+		fetched, finishFetch = a.FetchFirst(ctx, s)
+		defer finishFetch()
+	}
+
 	asking, cancel := a.Deadline(ctx) // the local checks below have no deadline
 	defer cancel()
 	offline = offline || s.Relay() == ""
@@ -147,6 +163,14 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 		KeysReplaced: st.KeysReplaced, Relays: view.NewRelayStates(st.Relays),
 		Warnings: append([]string{}, st.Warnings...),
 	}
+
+	fetchedAt, live := s.LastFetched()
+	if live {
+		fetchedAt = s.Now()
+	}
+	answer.LastFetchedAt = view.TimeOrNull(fetchedAt)
+	answer.current = fetched || live
+
 	counts, err := s.Mailbox().Counts(ctx)
 	if err != nil {
 		return err

@@ -78,9 +78,10 @@ func newInboxListCmd(a *command.Invocation) *cobra.Command {
 	return a.Leaf(c, 0, 0, []any{inboxList{}, inboxEntry{}}, func(ctx context.Context, _ []string) error { return runInboxList(ctx, a, o) })
 }
 
-const inboxLong = `List received messages, newest last. The list shows what is stored; to fetch new
-messages, run ace pull or ace listen. Only --mark-read changes anything. At a
-terminal, a message is new until you have opened it, for example with ace read.
+const inboxLong = `List received messages, newest last. At a terminal, the command first fetches
+for at most 2 seconds, and a message is new until you have opened it, for
+example with ace read. A pipe and --json list what is stored; to fetch new
+messages, run ace pull or ace listen. Only --mark-read marks anything.
 
 Archived and trashed messages are left out unless --in selects them. --unread
 and --unhandled cover every folder, so that a script misses no message. For
@@ -131,7 +132,7 @@ func (o inboxOptions) filter(a *command.Invocation) (f mailbox.Filter, err error
 	return f, err
 }
 
-// sayLastFetched explains an empty list, because listing does not contact the relay.
+// sayLastFetched explains an empty list for which the command has not fetched.
 func sayLastFetched(a *command.Invocation, s *app.Session) {
 	switch at, live := s.LastFetched(); {
 	case s.Relay() == "":
@@ -154,6 +155,14 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 		return err
 	}
 	defer s.Close()
+
+	var fetched bool
+	if !o.follow {
+		var finishFetch func()
+		fetched, finishFetch = a.FetchFirst(ctx, s)
+		defer finishFetch()
+	}
+
 	from, agent, err := peers.Of(s).ResolveAuthor(ctx, o.from, peers.Of(s).ResolveSource)
 	if err != nil {
 		return err
@@ -175,7 +184,9 @@ func runInboxList(ctx context.Context, a *command.Invocation, o inboxOptions) er
 	if err != nil {
 		return err
 	}
-	if len(list) == 0 {
+	if len(list) == 0 && fetched {
+		a.Say("No messages.")
+	} else if len(list) == 0 {
 		sayLastFetched(a, s)
 	}
 	var result view.Result = list

@@ -15,30 +15,45 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
+	"github.com/ace-toolkit/ace/internal/text/shortid"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
+	"github.com/ace-toolkit/ace/internal/text/userinput"
 )
 
 // NewReadCmd returns ace read.
-func NewReadCmd(a *command.Invocation) *cobra.Command {
+func NewReadCmd(a *command.Invocation, readRoom RoomReader) *cobra.Command {
 	var o readOptions
 	c := &cobra.Command{
-		Use:               "read MESSAGE_ID... [--from PEER] [--raw] [--mark-read]",
+		Use:               "read MESSAGE_ID...|PEER|ROOM [flags]",
 		ValidArgsFunction: a.Complete(-1, command.ReceivedValues),
-		Short:             "Show received or outgoing messages",
+		Short:             "Show messages, or the conversation with a peer or room",
 		Long: `Show received or outgoing messages. The first 8 characters of a message ID are
 enough. With several IDs, --json prints one object per line; an outgoing message
 has "to" in place of "from". Control characters in a message are shown as
 escapes such as \x1b.
 
+With the name of a peer, the command shows your private conversation in both
+directions, newest last. At a terminal, it first fetches for at most 2 seconds.
+With the name of a room, it works like ace room read. For both, --json prints
+one message per line. A word of 8 or more hex digits is always a message ID.
+
 A message that you read at a terminal is no longer unread. Your agents and
 handlers still get it.`,
 		Example: `  ace read 3f2a9c1e
+  ace read bob
+  ace read team --limit 10
   ace read 3f2a9c1e --raw | jq .`,
 	}
 	addFromFlag(a, c, &o.from)
 	c.Flags().BoolVar(&o.raw, "raw", false, "print only the body, as JSON")
 	c.Flags().BoolVar(&o.markRead, "mark-read", false, "mark the messages as handled, like ace ack")
+	c.Flags().IntVar(&o.limit, "limit", 50, "show only the newest `N` messages of a conversation; 0 means all")
+	command.NoEnv(c.Flags(), "limit")
 	return a.Leaf(c, 1, -1, []any{view.MessageResult{}, outgoingMessage{}, command.TargetError{}}, func(ctx context.Context, args []string) error {
+		word := userinput.MessageID(args[0])
+		if len(args) == 1 && word != "" && !shortid.Valid(word) {
+			return readConversation(ctx, a, args[0], o, readRoom)
+		}
 		return runRead(ctx, a, args, o)
 	})
 }
@@ -46,6 +61,7 @@ handlers still get it.`,
 type readOptions struct {
 	from          string
 	raw, markRead bool
+	limit         int
 }
 
 // rawBody prints the body of a message alone.

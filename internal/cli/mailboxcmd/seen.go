@@ -12,12 +12,18 @@ import (
 // new until it is seen. For a program, it is new until it is handled.
 func byPerson(a *command.Invocation) bool { return a.IO.OutTTY && !a.Flags.JSON && !a.IsAutomatic() }
 
-// markSeen records that a person has read a message.
-func markSeen(ctx context.Context, s *app.Session, m mailbox.Message) error {
-	if !m.Unseen {
+// markSeen records that a person has read messages.
+func markSeen(ctx context.Context, s *app.Session, messages ...mailbox.Message) error {
+	var unseen []mailbox.Position
+	for _, m := range messages {
+		if m.Unseen {
+			unseen = append(unseen, m.Position)
+		}
+	}
+	if len(unseen) == 0 {
 		return nil
 	}
 
-	_, err := s.Mailbox().MarkSeen(ctx, mailbox.Selection{Messages: []mailbox.Position{m.Position}})
+	_, err := s.Mailbox().MarkSeen(ctx, mailbox.Selection{Messages: unseen})
 	return err
 }

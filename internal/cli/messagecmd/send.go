@@ -3,6 +3,7 @@ package messagecmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -146,7 +147,12 @@ the command, and the most severe failure sets the exit status.`,
 		return runSendBatch(a.NeedYesForSecrets(ctx), a, args, o)
 	})
 	return a.Variant(c, []string{"to", "file", "name"}, 0, -1, []any{deliveryResult{}, deliveryError{}}, func(ctx context.Context, args []string) error {
-		return runSendMany(a.AskAboutSecrets(ctx), a, args, o)
+		err := runSendMany(a.AskAboutSecrets(ctx), a, args, o)
+		_, meant := apperr.Suggestions(err)
+		if hint := a.GlobHint(); hint != "" && len(meant) == 0 && errors.Is(err, fault.UnknownPeer) {
+			return apperr.SetHint(err, "%s", hint) // a file may have taken the place of PEER
+		}
+		return err
 	})
 }
 

@@ -1,6 +1,7 @@
 package messagecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -124,7 +125,8 @@ func (o *sendOptions) checkMany(a *command.Invocation, recipients, text []string
 	case len(recipients) == 0:
 		return apperr.SetHint(apperr.Usagef("the recipient is missing"), "usage: ace send PEER --file FILE [TEXT]")
 	case len(text) > 1:
-		return apperr.SetHint(apperr.Usagef("unexpected argument %q", text[1]), "repeat --to for each recipient and --file for each file, and put the text in quotes")
+		hint := cmp.Or(a.GlobHint(), "repeat --to for each recipient and --file for each file, and put the text in quotes")
+		return apperr.SetHint(apperr.Usagef("unexpected argument %q", text[1]), "%s", hint)
 	case o.name != "" && len(o.files) != 1:
 		return apperr.Usagef("--name needs exactly one --file")
 	case len(o.files) > 0 && (o.given("type") || o.body != "" || o.bodyFile != "" || len(o.set)+len(o.setFiles) > 0):

@@ -99,7 +99,7 @@ func runJoin(ctx context.Context, a *command.Invocation, args []string, o joinOp
 		a.Say("If they ask, your safety words are: %s", strings.Join(waiting.OwnSafetyWords, " "))
 	}
 	if link.ForRoom {
-		return finishRoomJoin(ctx, a, s, p, o.NoWait)
+		return finishRoomJoin(ctx, a, s, p, o.DisplayName, o.NoWait)
 	}
 	return finishPairing(ctx, a, s, p, o.NoWait)
 }

@@ -13,13 +13,13 @@ import (
 )
 
 // finishRoomJoin waits for the room of a join unless noWait is set, and prints the next step.
-func finishRoomJoin(ctx context.Context, a *command.Invocation, s *app.Session, p core.Pairing, noWait bool) error {
+func finishRoomJoin(ctx context.Context, a *command.Invocation, s *app.Session, p core.Pairing, displayName string, noWait bool) error {
 	in, entered, err := rooms.Of(s).Entered(ctx, p.ID)
 	if err != nil {
 		return err
 	}
 	if !entered {
-		sayIfMember(ctx, a, s, p)
+		sayIfMember(ctx, a, s, p, displayName)
 	}
 	if !noWait {
 		if !entered && !sayIfQueued(ctx, a, s, p) {
@@ -60,11 +60,14 @@ func finishRoomJoin(ctx context.Context, a *command.Invocation, s *app.Session, 
 }
 
 // sayIfMember names the rooms of this identity into which a join may lead again.
-func sayIfMember(ctx context.Context, a *command.Invocation, s *app.Session, p core.Pairing) {
+func sayIfMember(ctx context.Context, a *command.Invocation, s *app.Session, p core.Pairing, displayName string) {
 	list, _ := s.Rooms().List(ctx) // the caller's next step reports a broken store
 	for _, in := range list {
 		if in.State == room.Joined && peers.MayLeadInto(p, in) {
 			a.Say("You are already a member of %s, whose owner made this link. You need to wait only if the link is for another room.", in.Name)
+			if note := rooms.Of(s).ExplainOwnName(in, displayName); note != "" {
+				a.Say("%s", note)
+			}
 		}
 	}
 }

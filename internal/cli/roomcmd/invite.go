@@ -288,7 +288,7 @@ func printJoined(ctx context.Context, a *command.Invocation, s *app.Session, roo
 	}
 	a.Say("%s has joined (%s).", termtext.Line(view.OrDash(result.PeerName)), view.ShortID(p.Peer))
 	in, _, _ := s.Rooms().Find(ctx, roomID) // it is only advice
-	if hint := rooms.Of(s).HowToShare(ctx, in, p.Peer); hint != "" {
+	if hint := rooms.Of(s).AfterJoin(ctx, in, p.Peer); hint != "" {
 		a.Say("%s", hint)
 	}
 	return nil
@@ -330,6 +330,12 @@ command shows both owners and asks for confirmation.`,
 			if err != nil {
 				return err
 			}
+
+			former, _, _ := s.Rooms().Find(ctx, i.Room) // it is only advice
+			if note := rooms.Of(s).ExplainOwnName(former, names.DisplayName); note != "" {
+				a.Say("%s", note)
+			}
+
 			i.Accepted = true
 			defer a.Say("The room appears once its owner has answered. To check: %s", s.Command("room list"))
 			return a.Print(rooms.Of(s).SummarizeInvitation(ctx, i))

@@ -60,6 +60,11 @@ their posts.`,
 	})
 }
 
+// Read shows the newest entries of a room, like ace room read.
+func Read(ctx context.Context, a *command.Invocation, s *app.Session, roomID string, limit int) error {
+	return readRoom(ctx, a, s, roomID, rooms.Query{Limit: limit, PostsOnly: !atTerminal(a), WithShared: true})
+}
+
 // atTerminal reports whether the result is text on a terminal.
 func atTerminal(a *command.Invocation) bool { return a.IO.OutTTY && !a.Flags.JSON }
 

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"context"
 	"errors"
 	"slices"
 
@@ -103,4 +104,26 @@ func distinctName(members roster.Members, aceID, wish string) string {
 		name = roster.Numbered(roster.NameFrom(wish, "member"), n)
 	}
 	return name
+}
+
+// AskedName returns the display name of the newest join that has led into a room, or "".
+func (r Rooms) AskedName(ctx context.Context, roomID string) (name string, err error) {
+	err = r.view(ctx, func(tx txn) error {
+		pairings, err := tx.Contacts().Pairings()
+		if err != nil {
+			return err
+		}
+
+		for _, p := range pairings {
+			ledHere, err := tx.Exists("SELECT 1 FROM room_pairing WHERE pairing = ? AND room = ?", p.ID, roomID)
+			if err != nil {
+				return err
+			}
+			if ledHere && p.Joining {
+				name = p.OwnName
+			}
+		}
+		return nil
+	})
+	return name, err
 }
