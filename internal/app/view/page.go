@@ -32,6 +32,8 @@ type Page struct {
 	Say func(format string, args ...any)
 	// NameOf, if not nil, returns the petname or handle of a peer, or "".
 	NameOf func(aceID string) string
+	// TypedName, if not nil, returns the name by which the user has called a peer, or "".
+	TypedName func(aceID string) string
 	// CommandLine, if not nil, returns an ace command that acts as the reader's identity.
 	CommandLine func(args string) string
 
@@ -116,9 +118,12 @@ func (p *Page) NumberOr(n *int64, missing string) string {
 }
 
 // PeerName returns name if it is set. Otherwise, on a terminal, it looks up the
-// peer's petname or handle. It returns "" if there is none.
+// peer's petname or handle. It returns "" if there is none. On a terminal, the name
+// that the user has typed takes precedence.
 func (p *Page) PeerName(aceID string, name *string) string {
 	switch {
+	case p.TTY && p.TypedName != nil && p.TypedName(aceID) != "":
+		return termtext.Line(p.TypedName(aceID))
 	case name != nil:
 		return termtext.Line(*name)
 	case p.TTY && p.NameOf != nil:

@@ -135,6 +135,7 @@ func (a *Invocation) NewPage(w io.Writer) *view.Page {
 	return &view.Page{
 		W: w, TTY: a.IO.OutTTY, Columns: a.IO.Columns, Style: a.Flags.time, UTC: a.Flags.utc,
 		Command: a.Options.Command, Now: a.Now, Say: a.Say, NameOf: a.peerName, Automatic: a.IsAutomatic(),
+		TypedName:   a.typedName,
 		CommandLine: func(args string) string { return a.CommandLine(a.Options.Identity, args) },
 	}
 }

@@ -56,6 +56,9 @@ func (a *Invocation) extraArguments(cmd *cobra.Command, args []string, most int)
 		return a.UnknownCommand(cmd, args[0])
 	}
 	err := apperr.Usagef("unexpected argument %q", args[most])
+	if hint := a.GlobHint(); hint != "" {
+		return apperr.SetHint(err, "%s", hint)
+	}
 	if flag, value := a.detachedValue(cmd); flag != "" && len(args) == most+1 {
 		return apperr.SetHint(err, "to give %s a value, write %[1]s=%s", flag, quoted(value))
 	}
