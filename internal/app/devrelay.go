@@ -17,7 +17,7 @@ const RelayDev = "dev"
 
 // DevRelays returns this user's development relays, as this command sees them.
 func (a *App) DevRelays() devrelay.Scope {
-	home, _ := filepath.Abs(a.DataDir()) // it only orders the relays
+	home, _ := filepath.Abs(a.DataDir()) // it only helps to choose a relay
 	return devrelay.Scope{
 		Dir:   devrelay.DirOf(a.Options.Process.Env),
 		Home:  home,
@@ -33,11 +33,11 @@ func (a *App) followedRelay(stored string) string {
 		return stored
 	}
 
-	next, err := relays.Nearest()
-	if err != nil {
+	next := relays.Successor()
+	if next == "" {
 		return stored // a request there reports that it has stopped
 	}
-	return next.URL
+	return next
 }
 
 // saveFollowedRelay records that an identity has followed to another development relay, so

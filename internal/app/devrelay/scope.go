@@ -59,17 +59,35 @@ func (s Scope) Nearest() (Relay, error) {
 // Find returns the URL that --relay dev stands for. That is the nearest relay, or else the
 // only one that runs, because a test runner may have removed [SuiteVariable].
 func (s Scope) Find() (string, error) {
+	found, err := s.nearestOrOnly()
+	return found.URL, err
+}
+
+// Successor returns the URL for an identity whose relay has exited, or "". It is that of
+// [Scope.Find], unless that relay belongs to another suite with a data folder of its own.
+func (s Scope) Successor() string {
+	found, err := s.nearestOrOnly()
+	if err != nil {
+		return ""
+	}
+	if found.Suite != s.Suite && found.Home != s.Home {
+		return ""
+	}
+	return found.URL
+}
+
+func (s Scope) nearestOrOnly() (Relay, error) {
 	nearest, err := s.Nearest()
 	if err == nil || s.Suite != "" {
-		return nearest.URL, err
+		return nearest, err
 	}
 
 	relays, _ := s.List() // err has the same failure
 	relays = slices.DeleteFunc(relays, func(r Relay) bool { return !r.responds() })
 	if len(relays) != 1 {
-		return "", err
+		return Relay{}, err
 	}
-	return relays[0].URL, nil
+	return relays[0], nil
 }
 
 // Running returns the relay at url, unless it has exited. A relay that is busy or suspended

@@ -24,16 +24,26 @@ func TestScopeChoosesItsOwnRelay(t *testing.T) {
 			t.Errorf("found %q, want %q: %v", got, want, err)
 		}
 	}
+	follows := func(home, want string) {
+		t.Helper()
+		if got := (Scope{Dir: dir, Home: home}).Successor(); got != want {
+			t.Errorf("an identity in %s follows to %q, want %q", home, got, want)
+		}
+	}
 
 	first := start("/a", "first")
 	finds("/a", "", first.URL)
 	finds("/a", "ended", "")
+	follows("/a", first.URL)
+	follows("/b", "")
 
 	second := start("/a", "second")
 	finds("/a", "", "")
+	follows("/a", "")
 
 	a := start("/a", "")
 	finds("/b", "", a.URL)
+	follows("/b", a.URL)
 
 	b := start("/b", "")
 	finds("/a", "", a.URL)
