@@ -130,7 +130,8 @@ var owners = map[string][]string{
 	"github.com/miekg/dns": {"internal/mesh"},
 	"golang.org/x/net":     {"internal/mesh", "internal/cli/mcpcmd"},
 
-	"rsc.io/qr": {"internal/text/qrtext"},
+	"golang.org/x/image": {"internal/text/filekind"},
+	"rsc.io/qr":          {"internal/text/qrtext"},
 
 	"github.com/yuin/goldmark":           {"internal/tui/markup"},
 	"github.com/charmbracelet/bubbletea": {"internal/tui", "internal/tui/widget"},

@@ -3,17 +3,16 @@ package mcp
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
-	"slices"
 	"unicode/utf8"
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
-	"github.com/ace-toolkit/ace/internal/text/userinput"
+	"github.com/ace-toolkit/ace/internal/text/filekind"
 )
 
 const (
@@ -23,9 +22,6 @@ const (
 	// maxFileReads limits the calls that have a whole file in memory.
 	maxFileReads = 2
 )
-
-// imageTypes are the types of the images that a tool returns.
-func imageTypes() []string { return []string{"image/png", "image/jpeg", "image/gif", "image/webp"} }
 
 // readFile returns a text in parts, or an image, or else where to get the file. The
 // content decides which it is, because the sender chose the name and the media type.
@@ -53,17 +49,24 @@ func (c *call) readFile(ctx context.Context) (r result, err error) {
 	if err := c.files.Copy(ctx, f, content); err != nil {
 		return r, err
 	}
-	if kind := http.DetectContentType(content.Bytes()); slices.Contains(imageTypes(), kind) {
-		r.image = &sdk.ImageContent{Data: content.Bytes(), MIMEType: kind}
-		r.members["imageType"], r.untrusted = kind, append(r.untrusted, "image")
-		return r, nil
+
+	if text, ok := filekind.Text(content.Bytes()); ok {
+		return r, c.addTextPart(r, text)
 	}
-	text := userinput.UTF8(content.Bytes())
-	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
+
+	// A model's service may refuse every later request of a conversation that has an invalid image.
+	mediaType, err := filekind.Image(content.Bytes())
+	switch {
+	case errors.Is(err, filekind.ErrNoImage):
 		r.members["next"] = "The file is neither a UTF-8 text nor an image. " + c.howToFetch(f)
-		return r, nil
+	case err != nil:
+		r.members["next"] = fmt.Sprintf("The image cannot be shown: %v. %s", err, c.howToFetch(f))
+	default:
+		r.image = &sdk.ImageContent{Data: content.Bytes(), MIMEType: mediaType}
+		r.members["imageType"] = mediaType
+		r.untrusted = append(r.untrusted, "image")
 	}
-	return r, c.addTextPart(r, text)
+	return r, nil
 }
 
 // addTextPart adds as much of a text, from the argument offset, as the result may have.

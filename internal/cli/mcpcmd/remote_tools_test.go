@@ -3,6 +3,8 @@ package mcpcmd_test
 import (
 	"bytes"
 	"fmt"
+	"image"
+	"image/png"
 	"io"
 	"strings"
 	"testing"
@@ -36,14 +38,18 @@ func TestRemoteAgentReadsAFile(t *testing.T) {
 		t.Errorf("the agent has read %d of %d bytes", len(text), len(log))
 	}
 
-	const picture = "\x89PNG\r\n\x1a\n\x00"
+	helper.call("ace_inbox", file("team", "notes.gif", "GIF89a is a header"), "text", "GIF89a is a header")
+
+	var encoded strings.Builder
+	clitest.Must(t, png.Encode(&encoded, image.NewGray(image.Rect(0, 0, 2, 2))))
+	picture := encoded.String()
 	result, err := helper.CallTool(t.Context(), &sdk.CallToolParams{Name: "ace_inbox", Arguments: file("team", "screen.txt", picture)})
 	clitest.Must(t, err)
 	if image, ok := result.Content[len(result.Content)-1].(*sdk.ImageContent); !ok || image.MIMEType != "image/png" || !bytes.Equal(image.Data, []byte(picture)) {
 		t.Errorf("the image is %+v", result.Content)
 	}
 
-	for name, content := range map[string]string{"program": "\x00\x01", "large": strings.Repeat("a", 3<<20+1)} {
+	for name, content := range map[string]string{"half.png": picture[:50], "program": "\x00\x01", "large": strings.Repeat("a", 3<<20+1)} {
 		r := helper.call("ace_inbox", file("team", name, content), "text", "<nil>")
 		got, err := io.ReadAll(apiClient{t, strings.TrimSuffix(url, "/mcp"), secret}.open("GET", r.at("url"), nil).Body)
 		if string(got) != content || !strings.Contains(r.at("next"), "GET url") {
