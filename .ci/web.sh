@@ -3,9 +3,9 @@
 need_browser() {
   [ "$(go env GOHOSTOS)" = linux ] || return 0
   local program
-  for program in chromium nginx openssl unshare ip; do
-    PATH=$PATH:/usr/sbin have "$program" || apt_install chromium fonts-dejavu-core nginx-light openssl util-linux iproute2 ||
-      fail "needs $program: install the packages chromium, nginx-light, openssl and iproute2"
+  for program in chromium nginx openssl unshare ip tmux; do
+    PATH=$PATH:/usr/sbin have "$program" || apt_install chromium fonts-dejavu-core nginx-light openssl util-linux iproute2 tmux ||
+      fail "needs $program: install the packages chromium, nginx-light, openssl, iproute2 and tmux"
   done
 }
 
@@ -20,4 +20,5 @@ web_tests() {
   (cd "$WORK/web" && npm ci --ignore-scripts --no-audit --no-fund)
   [ -x "$ACE" ] || go build -o "$ACE" ./cmd/ace
   "$WORK/web/run" phone.mjs "$ACE"
+  "$WORK/web/run" replies.mjs "$ACE"
 }

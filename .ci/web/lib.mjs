@@ -1,6 +1,7 @@
 // What the browser test and the screenshot share. Their first argument is the ace binary.
 import { execFile, execFileSync, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
+import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
 import { chromium } from "playwright-core";
 
@@ -8,6 +9,11 @@ export const binary = process.argv[2];
 
 /** A small phone. @type {import("playwright-core").BrowserContextOptions} */
 export const phone = { viewport: { width: 360, height: 740 }, deviceScaleFactor: 2, isMobile: true, hasTouch: true, locale: "en-GB" };
+
+/** Repeats a check until it holds. @param {() => Promise<unknown>} holds */
+export async function until(holds) {
+  while (!(await holds())) await pause(100);
+}
 
 /** Runs an ace command and returns its output. @param {...string} args @returns {Promise<string>} */
 export async function ace(...args) {

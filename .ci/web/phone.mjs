@@ -8,7 +8,7 @@ import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
 import axe from "axe-core";
-import { ace, asAgent, launch, openPhone, phone, start } from "./lib.mjs";
+import { ace, asAgent, launch, openPhone, phone, start, until } from "./lib.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -19,11 +19,6 @@ const asAnn = ["--as", "ann", "--config", `${home}/ann.toml`];
 const markup = `<img src=x onerror="document.title='run'"><b>bold</b> & </blockquote><script>document.title='run'</script>`;
 
 setTimeout(() => assert.fail("the test has not finished in ten minutes"), 600_000);
-
-/** Repeats a check until it holds. @param {() => Promise<unknown>} holds */
-async function until(holds) {
-  while (!(await holds())) await pause(100);
-}
 
 /** Starts nginx with its default proxy settings, which replace the Host header. */
 async function startProxy() {
@@ -259,16 +254,44 @@ async function converse(page) {
   assert.equal(await box.inputValue(), token);
 }
 
+/** Checks what a page says about a message that is off screen, and about a lost connection. @param {Page} page */
+async function stayCurrent(page) {
+  await tap(page, "link", /^Conversations/);
+  await tap(page, "link", /^team/);
+  await page.evaluate(() => scrollTo(0, 0));
+  await ace("--as", "bob", "send", "team", "Far below.");
+  const cue = page.getByRole("button", { name: "1 new message below" });
+  await cue.waitFor();
+
+  const warning = page.getByText("No connection to ace web");
+  await page.context().setOffline(true);
+  await warning.waitFor();
+  await inspect(page, "disconnected");
+  await page.context().setOffline(false);
+  await warning.waitFor({ state: "hidden" });
+
+  const unread = page.getByRole("link", { name: "Conversations 1 new" });
+  await unread.waitFor();
+  await cue.tap();
+  await cue.waitFor({ state: "hidden" });
+  await unread.waitFor({ state: "hidden" });
+}
+
 /** @param {Page} page */
 async function previewFiles(page) {
   await page.screenshot({ path: `${home}/screen.png` });
   await page.goto(await hold("", "--file", `${home}/screen.png`));
   assert.ok(await page.locator("img").evaluate((image) => image.naturalWidth > 0), "the held image is not shown");
   await inspect(page, "image");
+  const shownHeight = () => page.locator("img").evaluate((image) => image.height * visualViewport.scale);
+  const small = await shownHeight();
+  await tap(page, "link", /Enlarge$/);
+  assert.ok((await shownHeight()) > small, "the image is not enlarged");
   writeFileSync(`${home}/drawing.png`, `<svg xmlns="http://www.w3.org/2000/svg" onload="document.title='run'"/>`);
   const held = await hold("", "--file", `${home}/drawing.png`);
   await page.goto(held);
   assert.equal(await page.locator("img, svg").count(), 0);
+  await page.getByText("<svg xmlns").waitFor();
   assert.equal((await page.goto(held.replace("held", "images"))).status(), 404);
 }
 
@@ -306,7 +329,7 @@ async function throughProxy(browser) {
   const faults = [];
   page.on("request", (r) => r.url().startsWith(site) || faults.push(r.url()));
   page.on("pageerror", (error) => faults.push(error.message));
-  for (const step of [signInFromNotice, decide, answerQuestion, converse, previewFiles]) await step(page);
+  for (const step of [signInFromNotice, decide, answerQuestion, converse, stayCurrent, previewFiles]) await step(page);
   assert.deepEqual(faults, []);
   await page.close();
 }

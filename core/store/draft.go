@@ -6,12 +6,15 @@ type Draft struct {
 	UpdatedAt      int64
 	Text           []byte // nil if damaged
 	Damaged        error  // wraps [ErrDamaged] if the text cannot be decrypted
+
+	// The ID and the sender of the message that the draft answers, or "".
+	AnswersID, AnswersPeer string
 }
 
-const selectDraft = "SELECT peer, thread_id, updated_at, sealed FROM draft "
+const selectDraft = "SELECT peer, thread_id, updated_at, sealed, answers_id, answers_peer FROM draft "
 
 func (tx *Tx) scanDraft(r scanner) (d Draft, err error) {
-	err = r.Scan(&d.Peer, &d.ThreadID, &d.UpdatedAt, &d.Text)
+	err = r.Scan(&d.Peer, &d.ThreadID, &d.UpdatedAt, &d.Text, &d.AnswersID, &d.AnswersPeer)
 	d.Text, d.Damaged = tx.openBody(draftTable, d.Peer, d.ThreadID, d.Text)
 	return d, err
 }
@@ -23,8 +26,8 @@ func (tx *Tx) SaveDraft(d Draft) error {
 		if len(d.Text) == 0 {
 			return tx.run("DELETE FROM draft WHERE peer = ? AND thread_id = ?", d.Peer, d.ThreadID)
 		}
-		return tx.run("INSERT OR REPLACE INTO draft VALUES (?, ?, ?, ?)",
-			d.Peer, d.ThreadID, d.UpdatedAt, tx.sealBody(draftTable, d.Peer, d.ThreadID, d.Text))
+		return tx.run("INSERT OR REPLACE INTO draft VALUES (?, ?, ?, ?, ?, ?)",
+			d.Peer, d.ThreadID, d.UpdatedAt, tx.sealBody(draftTable, d.Peer, d.ThreadID, d.Text), d.AnswersID, d.AnswersPeer)
 	})
 }
 

@@ -25,6 +25,30 @@ func TestQuestionsStayInTheConversation(t *testing.T) {
 	}
 }
 
+func TestDraftKeepsWhatItAnswers(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.pair()
+	bob.say(alice, "", "hello")
+	d := w.openAlice().see("hello").press("enter")
+	bob.say(alice, threadid.NewQuestion(""), "which port")
+	d.see("│ which port").press("r", "8443").see("answers bob: which port", "draft saved").shutdown()
+
+	bob.say(alice, threadid.NewQuestion(""), "which host")
+	d = w.openAlice().see("│ which host").press("r").see("answers bob: which port")
+	d.press("ctrl+r", "esc", "r").see("8443").lacks("answers bob")
+}
+
+func TestRawViewIsOfferedWhenCharactersAreHidden(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	alice, bob := w.pair()
+	bob.say(alice, "", "rm build/*/tmp/*.o")
+	d := w.openAlice().see("│ rm build/*/tmp/*.o").lacks("V raw")
+	bob.say(alice, "", "it is **done**")
+	d.see("│ it is done", "V raw").press("V").see("it is **done**").lacks("V raw")
+}
+
 func TestReplyAnswersWhatTheReaderShows(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -32,10 +56,10 @@ func TestReplyAnswersWhatTheReaderShows(t *testing.T) {
 	bob.say(alice, "", "hello")
 	d := w.openAlice().see("hello")
 	older := d.list.selected().(conversation)
-	bob.say(alice, "", "which port")
+	bob.say(alice, threadid.NewQuestion(""), "which port")
 	d.see("2 new", "which port").settle() // the list can show the text before the reader does
 	older.writeActions(d.model)[0].run()  // the list has not been reloaded yet
-	if got := d.settle().composer.conversation.Last.Text(); got != "which port" {
+	if got := d.settle().composer.conversation.answers.Text(); got != "which port" {
 		t.Errorf("the reply answers %q", got)
 	}
 }

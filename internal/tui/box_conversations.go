@@ -47,8 +47,9 @@ func folderBox(name string, folder mailbox.Folder, empty string) *box {
 // conversation is the messages with one peer in one thread, or the posts of a room.
 type conversation struct {
 	mailbox.Conversation
-	agent     string // the agent that the user has addressed, or ""
-	answering bool   // in a room: a reply answers Last
+	agent    string          // the agent that the user has addressed, or ""
+	answers  mailbox.Message // what a new message answers; zero for none
+	selected bool            // the user has chosen answers, so it replaces what a draft answers
 }
 
 // conversationWith returns a conversation that need not have messages yet.
@@ -56,17 +57,14 @@ func conversationWith(p mailbox.Peer, threadID string) conversation {
 	return conversation{Conversation: mailbox.Conversation{Key: mailbox.Key{Peer: p.ID, ThreadID: threadID}, Peer: p}}
 }
 
-// conversationOf returns the conversation of a message, in which a reply answers that message.
+// conversationOf returns the conversation of a message.
 func conversationOf(msg mailbox.Message) conversation {
 	return conversation{Conversation: mailbox.Conversation{Key: msg.Key(), Peer: msg.With(), Last: msg}}
 }
 
 // answered returns the message that a reply in the conversation answers, if any.
 func (c conversation) answered() send.Answered {
-	if c.Last.Outgoing || c.agent != "" || c.isRoom() && !c.answering {
-		return send.Answered{}
-	}
-	return send.Answered{MessageID: c.Last.MessageID, ThreadID: c.Last.ThreadID}
+	return send.Answered{MessageID: c.answers.MessageID, ThreadID: c.answers.ThreadID}
 }
 
 func (c conversation) id() string { return c.Key.Peer + "/" + c.Key.ThreadID }
@@ -94,17 +92,8 @@ func (c conversation) actions(m *model) []action {
 	return slices.Concat(c.writeActions(m), m.fileActions(c.Last), m.filingActions(c.Folder), m.messageActions(c.Last), m.peerActions(c.Peer))
 }
 
-// asShown returns the selected conversation with the newest message of the reader as its
-// last. The list and the reader load separately, and a reply answers what the user has read.
-func (m *model) asShown(c conversation) conversation {
-	if p := m.reader.page; !p.newer && len(p.messages) > 0 && p.messages[len(p.messages)-1].Key() == c.Key {
-		c.Last = p.messages[len(p.messages)-1].Message
-	}
-	return c
-}
-
 func (c conversation) writeActions(m *model) []action {
-	actions := []action{{keymap.Reply, "reply", func() { m.openComposer(m.asShown(c)) }}}
+	actions := []action{{keymap.Reply, "reply", func() { m.reply(c) }}}
 	if c.isRoom() {
 		actions[0].label = "post"
 	}

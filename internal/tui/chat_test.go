@@ -51,9 +51,9 @@ func TestRoomShowsWhoJoinsAndLeaves(t *testing.T) {
 	bob.post(in, "hello")
 	d := w.openAlice().resize(100, 30).see("1 new").press("enter").see("team/bob has joined.", "team/cat has joined.", "hello")
 	must(rooms.Of(cat.Session).Leave(w.ctx, cat.room(in)))
-	d.see("team/cat has left.").press("G").settle().lacks("r answer")
+	d.see("team/cat has left.").press("G").settle().lacks("r reply")
 	d.press("d").see("does not apply here") // an event is no message, and it does not stand for the room
-	d.press("K").see("r answer")
+	d.press("K").see("r reply")
 }
 
 func TestWithdrawAPost(t *testing.T) {
@@ -128,7 +128,7 @@ func TestComposeToAMemberInAnOpenRoom(t *testing.T) {
 	w := newWorld(t)
 	alice, bob := w.join("alice"), w.join("bob")
 	bob.post(alice.team(bob), "hello")
-	w.openAlice().see("1 new").press("enter").see("r answer").press(":", "compose team/bob", "enter").see("To team/bob").lacks("everyone")
+	w.openAlice().see("1 new").press("enter").see("r reply").press(":", "compose team/bob", "enter").see("To team/bob").lacks("everyone")
 }
 
 func TestReplyAnswersThePostThatHasJustArrived(t *testing.T) {
@@ -137,9 +137,9 @@ func TestReplyAnswersThePostThatHasJustArrived(t *testing.T) {
 	alice, bob, cat := w.join("alice"), w.join("bob"), w.join("cat")
 	in := alice.team(bob, cat)
 	bob.post(in, "hello")
-	d := w.openAlice().resize(100, 30).see("1 new").press("enter").see("r answer").settle()
+	d := w.openAlice().resize(100, 30).see("1 new").press("enter").see("r reply").settle()
 	cat.post(in, "is it green?")
-	d.see("is it green?").press("r").see("answers team/cat").press("esc").see("r answer").press("K").settle()
+	d.see("is it green?").press("r").see("answers team/cat").press("esc").see("r reply").press("K").settle()
 	cat.post(in, "anybody?")
 	d.see("anybody?").press("r").see("answers team/bob") // the user has selected that post
 }

@@ -97,6 +97,7 @@ func (m *model) globalCommand(c keymap.Command, argument string) func() {
 		keymap.PrevMailbox: func() { m.cycleBox(-1) },
 		keymap.Mailbox:     func() { m.chooseBox(argument) },
 		keymap.Files:       func() { m.showBox(m.addFilesBox()) },
+		keymap.Raw:         m.toggleRaw,
 		keymap.Zoom:        m.toggleZoom,
 		keymap.Compose:     func() { m.chooseRecipient(argument) },
 		keymap.Pair:        func() { m.askForLink(argument) },

@@ -1,11 +1,9 @@
 package tui
 
 import (
-	"cmp"
 	"context"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	tea "github.com/charmbracelet/bubbletea"
 
@@ -26,6 +24,7 @@ import (
 type composer struct {
 	conversation conversation
 	audience     draw.Line // who will see the text
+	quote        draw.Line // what the text answers, or nil
 	names        []string  // that @ completes to
 	alternatives []string  // the names that tab cycles through, starting with the one that it has inserted
 	area         *widget.TextArea
@@ -36,30 +35,46 @@ type composer struct {
 	quitting     bool   // the user has asked to quit once; a second time does not wait
 }
 
-// draftWriter stores the latest text of a draft, in whatever order its jobs run.
+// draftWriter stores the latest version of a draft, in whatever order its jobs run.
 type draftWriter struct {
-	key    mailbox.Key
-	latest atomic.Pointer[string]
+	latestMu sync.Mutex
+	latest   mailbox.Draft
 
-	mu    sync.Mutex
-	saved string
+	saveMu sync.Mutex
+	saved  mailbox.Draft
 }
 
-func (w *draftWriter) set(text string) { w.latest.Store(&text) }
+func (w *draftWriter) set(text string) {
+	w.latestMu.Lock()
+	defer w.latestMu.Unlock()
+	w.latest.Text = text
+}
+
+func (w *draftWriter) setAnswered(msg mailbox.Message) {
+	w.latestMu.Lock()
+	defer w.latestMu.Unlock()
+	w.latest.AnswersID = msg.MessageID
+	w.latest.AnswersPeer = msg.Peer.ID
+}
 
 // save is a job. It completes even if the TUI is shutting down.
 func (w *draftWriter) save(ctx context.Context, s *app.Session) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	text := w.latest.Load()
-	if text == nil || *text == w.saved {
+	w.saveMu.Lock()
+	defer w.saveMu.Unlock()
+
+	w.latestMu.Lock()
+	d := w.latest
+	w.latestMu.Unlock()
+
+	stillEmpty := d.Text == "" && w.saved.Text == ""
+	if d == w.saved || stillEmpty {
 		return nil
 	}
-	err := s.Mailbox().SaveDraft(context.WithoutCancel(ctx), mailbox.Draft{Key: w.key, Text: *text})
-	if err == nil {
-		w.saved = *text
+	if err := s.Mailbox().SaveDraft(context.WithoutCancel(ctx), d); err != nil {
+		return err
 	}
-	return err
+	w.saved = d
+	return nil
 }
 
 func (m *model) openComposer(c conversation) { m.openComposerWith(c, "") }
@@ -73,24 +88,41 @@ func (m *model) openComposerWith(c conversation, quotation string) {
 	var d mailbox.Draft
 	var audience draw.Line
 	var names []string
+	var answeredIsGone bool
 	m.await(func(ctx context.Context, s *app.Session) (err error) {
-		if audience, names, err = audienceOf(ctx, s, c); err != nil {
+		if d, err = s.Mailbox().LoadDraft(ctx, c.Key); err != nil {
 			return err
 		}
-		if d, err = s.Mailbox().LoadDraft(ctx, c.Key); err != nil || d.Text == "" || c.Last.MessageID != "" {
-			return err
+
+		if d.Text != "" && !c.selected && c.agent == "" {
+			if c.answers, err = answeredByDraft(ctx, s, d); err != nil {
+				return err
+			}
+			answeredIsGone = c.answers.MessageID != d.AnswersID
 		}
-		// A draft does not record what it answers, so it continues the conversation.
-		return s.Mailbox().Search(ctx, mailbox.Query{Conversation: c.Key, Limit: 1}, func(last mailbox.Message) error {
-			c.Last = last
-			return nil
-		})
+
+		audience, names, err = audienceOf(ctx, s, c)
+		return err
 	}, func() {
 		text := d.Text
 		if !strings.Contains(text, quotation) {
 			text = strings.TrimLeft(text+"\n\n"+quotation, "\n")
 		}
-		m.composer = &composer{conversation: c, audience: audience, names: names, area: widget.NewTextArea(text), stored: d.Text, draft: &draftWriter{key: c.Key, saved: d.Text}}
+
+		m.composer = &composer{
+			conversation: c,
+			audience:     audience,
+			quote:        quoteOf(c.answers),
+			names:        names,
+			area:         widget.NewTextArea(text),
+			stored:       d.Text,
+			draft:        &draftWriter{latest: d, saved: d},
+		}
+		m.composer.draft.setAnswered(c.answers)
+
+		if answeredIsGone {
+			m.say(theme.Warn, "The message that this draft answered has been deleted or withdrawn. The draft is now a new message.")
+		}
 		if d.Damaged {
 			m.say(theme.Warn, "The saved draft is damaged. Typing replaces it.")
 		}
@@ -109,6 +141,8 @@ func (m *model) composerKey(key tea.KeyMsg, command keymap.Command) {
 		m.editDraft()
 	case command == keymap.Attach:
 		m.attach()
+	case command == keymap.NoReply:
+		m.removeAnswered()
 	case command == keymap.Close:
 		m.closeComposer(m.refresh)
 	case key.Type == tea.KeyTab && m.composer.complete():
@@ -210,15 +244,15 @@ func (m *model) sayMentions(r *view.MentionsResult) {
 func sendArguments(c conversation, messageType string) []string {
 	switch {
 	case c.isPrivateReply():
-		return []string{"reply", c.Last.MessageID, "--private", "…"}
-	case c.answering:
-		return []string{"reply", c.Last.MessageID, "…"}
+		return []string{"reply", c.answers.MessageID, "--private", "…"}
+	case c.answers.MessageID != "":
+		return []string{"reply", c.answers.MessageID, "…"}
 	}
 	arguments := []string{"send", peerArgument(c.Peer) + c.agentSuffix()}
 	if messageType != profile.TextType && messageType != file.ID {
 		arguments = append(arguments, "--type", messageType)
 	}
-	if id := cmp.Or(c.Key.ThreadID, c.answered().ThreadID); id != "" {
+	if id := c.Key.ThreadID; id != "" {
 		// A peer may have chosen the ID, and the user may paste the line into a shell.
 		arguments = append(arguments, "--thread='"+strings.ReplaceAll(id, "'", `'\''`)+"'")
 	}
@@ -257,10 +291,15 @@ func (m *model) drawComposer(width, height int) []draw.Line {
 	const minLines, minReader = 2, 4
 	c := m.composer
 	b := draw.Box{Focused: true, Padding: 1}
-	if a, ok := m.attachments[c.conversation.Key]; ok {
-		b.Lines = []draw.Line{draw.Text(theme.Accent, "Attached: ").Add(theme.Strong, fileLabel(a.name(), a.size))}
+	if c.quote != nil {
+		b.Lines = append(b.Lines, c.quote.Truncate(width-4))
 	}
-	b.Lines = append(b.Lines, c.area.Lines(width-4, max(minLines, height/2-2)-len(b.Lines))...)
+	if a, ok := m.attachments[c.conversation.Key]; ok {
+		b.Lines = append(b.Lines, draw.Text(theme.Accent, "Attached: ").Add(theme.Strong, fileLabel(a.name(), a.size)))
+	}
+	textLines := max(minLines, height/2-2) - len(b.Lines)
+	b.Lines = append(b.Lines, c.area.Lines(width-4, max(1, textLines))...)
+
 	b.Title = draw.Join(draw.Text(theme.Title, "To "), c.audience)
 	switch _, names := c.completions(); {
 	case c.saveErr != nil:

@@ -7,14 +7,13 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/files"
+	"github.com/ace-toolkit/ace/internal/text/filekind"
 	"github.com/ace-toolkit/ace/internal/text/keymap"
 	"github.com/ace-toolkit/ace/internal/text/termtext"
-	"github.com/ace-toolkit/ace/internal/text/userinput"
 	"github.com/ace-toolkit/ace/internal/tui/draw"
 	"github.com/ace-toolkit/ace/internal/tui/markup"
 	"github.com/ace-toolkit/ace/internal/tui/theme"
@@ -34,31 +33,41 @@ func (m *model) viewFile(f core.File) {
 		m.say(theme.Warn, "The file is larger than "+termtext.Size(maxViewBytes)+"."+save)
 		return
 	}
-	var doc *draw.Doc
+
+	var (
+		shown markup.Rendered
+		raw   = m.raw || m.options.Linear
+	)
 	m.await(func(ctx context.Context, s *app.Session) error {
 		var content bytes.Buffer
-		err := files.Of(s).Copy(ctx, f, &content)
-		doc = textFileDoc(f.Name, content.Bytes())
-		return err
+		if err := files.Of(s).Copy(ctx, f, &content); err != nil {
+			return err
+		}
+
+		text, isText := filekind.Text(content.Bytes())
+		switch {
+		case !isText:
+		case isMarkdownName(f.Name) && !raw:
+			shown = markup.Render(string(text))
+			shown.Doc = shown.Doc.Wrapped() // a dialog cannot scroll sideways
+		default:
+			shown.Doc = draw.Paragraph(theme.Content, strings.ReplaceAll(string(text), "\r\n", "\n"))
+		}
+		return nil
 	}, func() {
-		if doc == nil {
+		if shown.Doc == nil {
 			m.say(theme.Warn, "The file is not text."+save)
 			return
 		}
-		m.inform(describeFile(f.Info), new(draw.Doc).Rule(untrusted).Quote(theme.Peer, doc))
+
+		doc := new(draw.Doc)
+		if shown.Hides {
+			doc.Text(theme.Muted, "For the raw text, press "+m.keys.Key(keymap.Raw)+" before you open the file.")
+		}
+		m.inform(describeFile(f.Info), doc.Rule(untrusted).Quote(theme.Peer, shown.Doc))
 	})
 }
 
-// textFileDoc formats a file whose name says that it is Markdown, and shows other text
-// as it is. It returns nil for content that is not text.
-func textFileDoc(name string, content []byte) *draw.Doc {
-	content = userinput.UTF8(content)
-	if !utf8.Valid(content) || bytes.IndexByte(content, 0) >= 0 {
-		return nil
-	}
-	text := strings.ReplaceAll(string(content), "\r\n", "\n")
-	if slices.Contains([]string{".md", ".markdown"}, strings.ToLower(path.Ext(name))) {
-		return markup.Render(text).Doc.Wrapped() // a dialog cannot scroll sideways
-	}
-	return draw.Paragraph(theme.Content, text)
+func isMarkdownName(name string) bool {
+	return slices.Contains([]string{".md", ".markdown"}, strings.ToLower(path.Ext(name)))
 }

@@ -253,6 +253,9 @@ func (l *linear) draftLine(line string) {
 		l.editDraft()
 	case ":attach":
 		l.attach()
+	case ":no-reply":
+		l.removeAnswered()
+		l.say(theme.Good, "The draft answers no message.")
 	case ":clear":
 		l.setDraft("")
 		l.say(theme.Good, "Cleared the draft.")

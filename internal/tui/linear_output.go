@@ -134,6 +134,10 @@ func (l *linear) describeDraft() {
 	}
 	l.draft = c
 	l.print("Draft to " + c.audience.Spoken() + ".")
+	if c.quote != nil {
+		l.print("Unless you type :no-reply, it answers " + c.conversation.answers.AuthorName() + ":")
+		l.print(l.layout(quoted(c.conversation.answers, draw.Paragraph(theme.Content, summary(c.conversation.answers)))))
+	}
 	if text := c.area.Value(); text != "" {
 		l.print(l.layout(new(draw.Doc).Quote(theme.Plain, draw.Paragraph(theme.Content, text))))
 	}

@@ -280,11 +280,24 @@ func (r *reader) transcriptLines(showCursor bool) []draw.Line {
 	return lines
 }
 
+// hidesCharacters reports whether formatting hides characters of a message on screen.
+func (r *reader) hidesCharacters() bool {
+	if len(r.page.messages) == 0 {
+		return false
+	}
+
+	first, last := r.visible()
+	return slices.ContainsFunc(r.page.messages[first:last+1], func(item shownMessage) bool { return item.hides })
+}
+
 func (m *model) readerFooter() (footer draw.Line) {
 	add := func(part draw.Line) { footer = draw.Join(footer, draw.Space(2*min(1, len(footer))), part) }
 	r := &m.reader
-	if m.raw && len(r.page.messages) > 0 {
+	if m.raw {
 		add(draw.Text(theme.Muted, "raw text"))
+	}
+	if r.hidesCharacters() && m.composer == nil {
+		add(m.hint(keymap.Raw, "raw"))
 	}
 	if r.overflow() > 0 && m.composer == nil {
 		add(widget.Hint(m.keys.Key(keymap.ScrollLeft)+" "+m.keys.Key(keymap.ScrollRight), "sideways"))

@@ -83,8 +83,8 @@ func (r *reader) resize(width, height int) {
 	r.pan = min(r.pan, r.overflow())
 }
 
-// followPosts moves the cursor to the last post on screen, among the items from first on. A reply
-// then answers the post that has just arrived. A cursor that the user has placed stays.
+// followPosts moves the cursor to the last post on screen, among the items from first on. A cursor
+// that the user has placed stays.
 func (r *reader) followPosts(first int) {
 	_, last := r.visible()
 	for i := first; i <= last && !r.picked; i++ {
@@ -104,9 +104,12 @@ func (r *reader) reachGoal() {
 		row = r.pager.Scroll().Total
 	}
 	r.pager.MoveTo(row)
-	r.cursor, r.picked = r.page.messages[i].Position, r.goal == r.page.hit
+
+	isHit := r.goal == r.page.hit
+	r.picked = isHit || (r.picked && r.goal == r.cursor)
+	r.cursor = r.page.messages[i].Position
 	r.goal = 0
-	if r.picked {
+	if isHit {
 		r.showMatch(row, 1)
 	}
 }
@@ -194,7 +197,9 @@ func (m *model) transcriptCommand(c keymap.Command) func() {
 	step := func(distance int) func() {
 		return func() {
 			if m.reading {
-				r.selecting = true // also at either end, where the cursor stays
+				// At either end the cursor stays, and its message becomes the selected one.
+				r.selecting = true
+				r.picked = true
 				r.pick(r.index(r.cursor) + distance)
 			}
 			m.openSelected()
@@ -210,8 +215,6 @@ func (m *model) transcriptCommand(c keymap.Command) func() {
 		return func() { m.panReader(1) }
 	case c == keymap.ScrollLeft:
 		return func() { m.panReader(-1) }
-	case c == keymap.Raw:
-		return m.toggleRaw
 	case c == keymap.Top && m.reading:
 		return func() { m.goTo(mailbox.Oldest) }
 	case c == keymap.Bottom && m.reading:

@@ -29,19 +29,22 @@ func roomPeer(in room.Room) mailbox.Peer { return mailbox.Room{ID: in.ID, Name: 
 func (c conversation) isRoom() bool { return c.Key.RoomID() != "" }
 
 // isPrivateReply reports whether a message in c answers a post to its author only.
-func (c conversation) isPrivateReply() bool { return !c.isRoom() && c.Last.IsPost() }
+func (c conversation) isPrivateReply() bool { return !c.isRoom() && c.answers.IsPost() }
 
 // postActions returns what can be done with the post under the cursor. The keys for a peer
 // apply to its author only if the user has selected the post.
 func (m *model) postActions(c conversation) []action {
-	post, answer := c.Last, c
-	write := func() { m.openComposer(c) }
+	post := c.Last
 	withdraw := func() { m.withdraw(post) }
-	if post.Outgoing {
-		return []action{{keymap.Reply, "post", write}, {keymap.Compose, "", write}, {keymap.Withdraw, "withdraw", withdraw}}
+	actions := []action{
+		{keymap.Reply, "reply", func() { m.reply(c) }},
+		{keymap.Compose, "new post", func() { m.openComposer(c) }},
 	}
-	answer.answering = true
-	actions := []action{{keymap.Reply, "answer", func() { m.openComposer(answer) }}, {keymap.Compose, "new post", write}, m.privateReply(post), {keymap.Withdraw, "", withdraw}}
+	if post.Outgoing {
+		return append(actions, action{keymap.Withdraw, "withdraw", withdraw})
+	}
+
+	actions = append(actions, m.privateReply(post), action{keymap.Withdraw, "", withdraw})
 	if m.reader.picked {
 		actions = append(actions, m.peerActions(post.Peer)[1:]...) // the first has the private reply's key
 	}
@@ -63,9 +66,7 @@ func (m *model) printedPostActions() []action {
 }
 
 func (m *model) privateReply(post mailbox.Message) action {
-	c := conversationWith(post.Peer, "")
-	c.Last = post
-	return action{keymap.NewThread, "reply privately", func() { m.openComposer(c) }}
+	return action{keymap.NewThread, "reply privately", func() { m.replyPrivately(post) }}
 }
 
 // audienceOf says who will see a message in a conversation, and whom it can mention.
@@ -73,7 +74,7 @@ func audienceOf(ctx context.Context, s *app.Session, c conversation) (title draw
 	if !c.isRoom() {
 		title = peerTitle(c.Peer, c.Key.ThreadID).Add(theme.Peer, c.agentSuffix())
 		if c.isPrivateReply() {
-			title = title.Add(theme.Warn, " only").Add(theme.Muted, " · private reply")
+			title = title.Add(theme.Warn, " only")
 		}
 		return title, nil, nil
 	}
@@ -81,9 +82,6 @@ func audienceOf(ctx context.Context, s *app.Session, c conversation) (title draw
 	title = draw.Text(theme.Warn, "everyone in ").Add(theme.Peer, in.Name)
 	if in.State == room.Joined {
 		title = title.Add(theme.Muted, " ("+plural(len(in.Present())-1, "other")+")")
-	}
-	if c.answering {
-		title = title.Add(theme.Muted, " · answers "+c.Last.Peer.Name())
 	}
 	return title, in.Mentionable(s.ACEID()), err
 }

@@ -55,13 +55,13 @@ func TestRoomConversation(t *testing.T) {
 	cat.post(in, "I am away")
 	d := w.openAlice().resize(100, 24).see("2 new", "team/cat: I am away", "room of 3: you, team/bob, team/cat")
 
-	d.press("r").see("To everyone in team (2 others)").lacks("answers").press("Hello", "ctrl+s").see("→ relayed")
+	d.press("r").see("To everyone in team (2 others)", "answers team/bob: Friday?").press("ctrl+r").lacks("answers").press("Hello", "ctrl+s").see("→ relayed")
 	if got := cat.last(); got.Room != "team" || got.InReplyTo != "" {
 		t.Errorf("cat has %+v, want a new post", got)
 	}
 	d.see("delivered 1/2", "Waiting for team/bob")
 
-	d.press("enter").settle().press("KK").see("r answer").press("r").see("answers team/bob").press("Yes").see("draft saved").golden("room")
+	d.press("enter").settle().press("KK").see("r reply").press("r").see("answers team/bob").press("Yes").see("draft saved").golden("room")
 	d.press("ctrl+s").see("re team/bob: Friday?").until("the answer has left", func() bool { return bob.last().InReplyTo == question.MessageID })
 	cat.pull()
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
-	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/deal"
@@ -35,6 +34,7 @@ type bodyStyle struct {
 type shownMessage struct {
 	mailbox.Message
 	content *draw.Doc
+	hides   bool         // content lacks characters of the text
 	place   rooms.Cursor // only in a room
 	event   *rooms.Entry
 }
@@ -138,7 +138,7 @@ func transcript(w window, r readRequest, divider mailbox.Position, custodians ma
 			p.doc.Append(eventDoc(*shown.event, r.now))
 			continue
 		}
-		shown.content = r.content(msg)
+		shown.content, shown.hides = r.content(msg)
 		if msg.Position == divider {
 			p.doc.Divider("new messages")
 		}
@@ -156,16 +156,19 @@ func transcript(w window, r readRequest, divider mailbox.Position, custodians ma
 	return p
 }
 
-// content returns the quoted body of a message, from the previous page if possible.
-func (r readRequest) content(msg mailbox.Message) *draw.Doc {
+// content returns the quoted body of a message, from the previous page if possible. It also
+// reports whether formatting hides characters.
+func (r readRequest) content(msg mailbox.Message) (doc *draw.Doc, hides bool) {
 	same := func(old shownMessage) bool { return old.Position == msg.Position && old.Damaged == msg.Damaged }
 	if i := slices.IndexFunc(r.previous.messages, same); i >= 0 && r.previous.style == r.style {
-		return r.previous.messages[i].content
+		return r.previous.messages[i].content, r.previous.messages[i].hides
 	}
 	if r.style.raw {
-		return quoted(msg, bodyDoc(msg, r.now.Location())).Cached(r.style.pattern)
+		return quoted(msg, bodyDoc(msg, r.now.Location())).Cached(r.style.pattern), false
 	}
-	return quoted(msg, render(msg, r.now.Location()).Doc).Cached(r.style.pattern)
+
+	rendered := render(msg, r.now.Location())
+	return quoted(msg, rendered.Doc).Cached(r.style.pattern), rendered.Hides
 }
 
 // render formats a message's content. Only the reader uses the result: a question
@@ -187,6 +190,7 @@ func render(msg mailbox.Message, zone *time.Location) (all markup.Rendered) {
 		value := markup.Render(term.Value)
 		all.Code, all.Links = append(all.Code, value.Code...), append(all.Links, value.Links...)
 		if strings.Contains(term.Value, "\n") { // such as a delivered report
+			all.Hides = all.Hides || value.Hides
 			all.Doc.Text(theme.Muted, term.Label).Indent(draw.Space(2), draw.Space(2), value.Doc)
 		} else {
 			all.Doc.Field(term.Label, theme.Content, term.Value)
@@ -213,34 +217,9 @@ func (m *model) selectedMessage() (mailbox.Message, bool) {
 func (m *model) cursorActions(msg mailbox.Message) []action {
 	c := conversationOf(msg)
 	c.Folder = msg.Folder
-	reply := func() {
-		r := &m.reader
-		_, lastVisible := r.visible()
-		newest := len(r.page.messages) - 1
-		if r.page.newer || r.index(r.cursor) < newest && (r.picked || lastVisible < newest) {
-			m.openComposerWith(c, quotation(msg))
-		} else {
-			m.openComposer(c)
-		}
-	}
-	write := []action{{keymap.Reply, "reply", reply}}
+	write := []action{{keymap.Reply, "reply", func() { m.reply(c) }}}
 	if msg.IsPost() {
 		write = m.postActions(c)
 	}
 	return slices.Concat(write, m.fileActions(msg), m.cursorFilingActions(msg), m.messageActions(msg))
-}
-
-// quotation returns the start of a message in the form in which a reply quotes it.
-func quotation(msg mailbox.Message) string {
-	const maxLines, maxBytes = 5, 400
-	text := summary(msg)
-	if msg.Type == profile.TextType {
-		text = strings.TrimSpace(msg.Text())
-	}
-	lines := strings.Split(clip(text, maxBytes), "\n")
-	start := strings.Join(lines[:min(len(lines), maxLines)], "\n")
-	if start != text {
-		start += " …"
-	}
-	return "> " + strings.NewReplacer("\r", "", "\n", "\n> ").Replace(start) + "\n\n"
 }

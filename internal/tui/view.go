@@ -266,7 +266,11 @@ func (m *model) hints() []action {
 	case m.account == nil:
 		return []action{hint(keymap.Open, "try again"), hint(keymap.Quit, "quit"), hint(keymap.Identity, "identities")}
 	case m.composer != nil:
-		return []action{hint(keymap.Send, "send"), hint(keymap.Close, "keep draft"), hint(keymap.Editor, "$EDITOR"), hint(keymap.Attach, "attach")}
+		first = []action{hint(keymap.Send, "send"), hint(keymap.Close, "keep draft")}
+		if m.composer.quote != nil {
+			first = append(first, hint(keymap.NoReply, "remove quote"))
+		}
+		return append(first, hint(keymap.Editor, "$EDITOR"), hint(keymap.Attach, "attach"))
 	case m.reading || m.list.query != "":
 		first = []action{hint(keymap.Back, "back")}
 		if m.list.searching {

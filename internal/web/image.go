@@ -5,15 +5,20 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/internal/app/files"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
+	"github.com/ace-toolkit/ace/internal/text/filekind"
 )
 
 // sniffBytes is how much of a file [http.DetectContentType] reads.
 const sniffBytes = 512
+
+// maxTextFileBytes is the size of the largest held file that the page shows as text.
+const maxTextFileBytes = 64 << 10
 
 // head keeps the start of what is written to it, and then stops the writer.
 type head []byte
@@ -37,17 +42,38 @@ func (r *request) outgoingImage(messageID string) (f core.File, mediaType string
 	return f, mediaType, slices.Contains([]string{"image/png", "image/jpeg", "image/gif", "image/webp"}, mediaType)
 }
 
-// heldContent is wholeContent, but shows an image in place of the JSON that describes it.
+// filePreview shows an own file that is a small text or an image. It is empty for any other.
+func (r *request) filePreview(f core.File) fragment {
+	if f.Size <= maxTextFileBytes {
+		var content bytes.Buffer
+		if err := files.Of(r.s).Copy(r.Context(), f, &content); err != nil {
+			return fragment{} // the download reports the cause
+		}
+		if text, ok := filekind.Text(content.Bytes()); ok {
+			return build(`<p class="muted">The content of the file</p><div class="file">{}</div>`,
+				foldedQuote(strings.ReplaceAll(string(text), "\r\n", "\n")))
+		}
+	}
+
+	if _, _, isImage := r.outgoingImage(f.MessageID); !isImage {
+		return fragment{}
+	}
+	address := r.url("/images/" + f.MessageID)
+	return build(`<a class="enlarge" href="{}"><img src="{}" alt="The image that waits for your approval">Enlarge</a>`, address, address)
+}
+
+// heldContent is wholeContent, but shows a file's preview in place of the JSON that describes it.
 func (r *request) heldContent(m mailbox.Message) fragment {
 	if m.Type != file.ID {
 		return r.wholeContent(m)
 	}
-	f, _, isImage := r.outgoingImage(m.MessageID)
-	if !isImage {
+	f, stored := r.storedFile("", m.MessageID)
+	if !stored {
 		return r.wholeContent(m)
 	}
-	b := build(`<img src="{}" alt="The image that waits for your approval">`, r.url("/images/"+m.MessageID))
-	if bytes.Equal(m.Body.Canonical(), f.Info.Body().Canonical()) {
+
+	b := r.filePreview(f)
+	if !b.isEmpty() && bytes.Equal(m.Body.Canonical(), f.Info.Body().Canonical()) {
 		b.add(`{}`, r.content(m, quote))
 	} else {
 		b.add(`{}`, r.wholeContent(m))

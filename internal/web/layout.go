@@ -61,7 +61,7 @@ func (r *request) scriptState(p page) (b fragment) {
 		return b
 	}
 	if r.s != nil {
-		b.add(` data-changes="{}"`, r.url(changesPath, "since", r.loadedAt))
+		b.add(` data-changes="{}" data-seen="{}"`, r.url(changesPath, "since", r.loadedAt), r.url(seenPath))
 	}
 	b.add(when(p.closed && r.sessionID == "" && !r.server.site.Public, ` data-signed-out`))
 	return b

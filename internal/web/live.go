@@ -13,8 +13,8 @@ import (
 // An event stream would not pass the proxies that buffer responses.
 const (
 	changesPath = "/changes"
-	// maxChangeWait is below the 60 seconds after which nginx ends a silent request.
-	maxChangeWait = 45 * time.Second
+	// maxChangeWait is below the 25 seconds after which the script reports a lost connection.
+	maxChangeWait = 20 * time.Second
 	// sessionCheckInterval is how soon an open page notices a revocation or ace lock.
 	sessionCheckInterval = 2 * time.Second
 )

@@ -3,7 +3,6 @@ package web
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -153,8 +152,8 @@ func TestAnswerToADeletedMessageKeepsItsText(t *testing.T) {
 	alice.Receive()
 	b := signedIn(t, alice, "")
 	action, form := b.open("/with/"+bob.ACEID()).follow("Answer").form("Send", "text", "the form keeps this")
-	action = regexp.MustCompile(`answers=[^&]+`).ReplaceAllString(action, "answers="+suite.NewMessageID())
-	b.get(action).expect(http.StatusOK, "deleted or withdrawn")
+	form.Set("answers", suite.NewMessageID())
+	b.get(action+"?answers="+form.Get("answers")).expect(http.StatusOK, "deleted or withdrawn")
 	page := b.visit(http.MethodPost, action, form).expect(http.StatusUnprocessableEntity, "deleted or withdrawn", "the form keeps this")
 	b.settle()
 	bob.ExpectInbox()

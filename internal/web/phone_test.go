@@ -262,6 +262,7 @@ func TestHeldImage(t *testing.T) {
 	if len(elements(page.root, "img", "svg")) > 0 {
 		t.Error("the page shows an SVG")
 	}
+	page.find("blockquote", "<svg xmlns")
 	b.open("/images/" + id).expect(http.StatusNotFound)
 }
 
@@ -282,9 +283,9 @@ func TestWritingAnswersAQuestion(t *testing.T) {
 			page := b.open("/conversations").follow("team").expect(http.StatusOK, offer+" to team/bob: "+question)
 			action, form := page.form("Send", "text", "yes")
 			if optOut {
-				form.Del("question")
+				form.Del("answers")
 			}
-			b.visit(http.MethodPost, action, form).expect(http.StatusOK).lacks(offer)
+			page = b.visit(http.MethodPost, action, form).expect(http.StatusOK)
 			b.settle()
 			bob.Receive()
 			got, err := bob.Mailbox().Messages(ctx, mailbox.Query{Limit: 1})
@@ -292,6 +293,11 @@ func TestWritingAnswersAQuestion(t *testing.T) {
 			if m := got.Messages[0]; m.Text() != "yes" || (m.InReplyTo == "") != optOut {
 				t.Errorf("%s gets %q in reply to %q", question, m.Text(), m.InReplyTo)
 			}
+
+			if optOut { // the question is still open
+				page = page.expect(http.StatusOK, offer).press("Send", "text", "no")
+			}
+			page.lacks(offer)
 		}
 	}
 	write(t, bob.Session, "team", "no question: example.com/?a")

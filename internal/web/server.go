@@ -132,6 +132,7 @@ func routes() *http.ServeMux {
 		"GET /files/{peer}/{id}":                   (*request).download,
 		"GET /images/{id}":                         (*request).showImage,
 		"GET " + decidedPath + "{outcome}":         (*request).showOutcome,
+		"POST " + seenPath:                         (*request).markSeen,
 		"GET /activity":                            (*request).showActivity,
 		"/":                                        func(*request) error { return errNoPage() },
 	} {

@@ -79,7 +79,7 @@ func (r *request) resume() error {
 		return r.redirect(r.url(waitingPath))
 	}
 	kept := next.Query()
-	query := []string{"thread", kept.Get("thread"), "answers", kept.Get("answers"), "from", kept.Get("from")}
+	query := []string{"thread", kept.Get("thread"), "answers", kept.Get("answers")}
 	// The paths are built anew, so that a repeated form can reach nothing that decides.
 	var show, edit string
 	if rest, ok := strings.CutPrefix(next.Path, signin.HeldPath); ok {
@@ -120,7 +120,7 @@ func (r *request) askForLink(cause error, next string) error {
 		return &problem{http.StatusInternalServerError, "The sessions cannot be read", "Run ace web sessions on your computer to see the cause."}
 	}
 	var choices fragment // of the form that has lost its session
-	for _, field := range []string{"question", "agent"} {
+	for _, field := range []string{"answers", "agent"} {
 		choices.add(`<input type="hidden" name="{}" value="{}">`, field, r.PostForm.Get(field))
 	}
 	p.body.add(`<p>Run <code>ace web link</code> on your computer, and paste the new link here.</p>

@@ -239,7 +239,7 @@ func (r *request) addEntries(b *fragment, k mailbox.Key, t transcript) error {
 		b.add(when(i == firstUnseen, `<p class="divider" id="new">New messages</p>`))
 		b.add(when(firstUnseen < 0 && i == len(t.entries)-1, `<div id="new"></div>`))
 		if e.event.isEmpty() {
-			b.add(`{}`, keyed(e.cursor, r.message(e.message)))
+			b.add(`{}`, r.keyedMessage(e))
 			if i == len(t.entries)-1 && !t.newer {
 				b.add(`{}`, keyed("mentions", r.mentions(e.message)))
 			}
@@ -254,7 +254,7 @@ func (r *request) addEntries(b *fragment, k mailbox.Key, t transcript) error {
 		b.add(`{}`, keyed("late", build(`<div class="actions"><a class="button" href="{}#new">Read {} that arrived late</a></div>`,
 			r.transcriptURL(k, "after", string(t.unseenPosts.LateAfter)), view.Count(t.unseenPosts.Late, "older post"))))
 	}
-	if t.markSeen == nil || !r.isOwnVisit() {
+	if t.markSeen == nil || !r.isOwnVisit() || r.isUpdate() {
 		return nil
 	}
 	return t.markSeen()
@@ -272,7 +272,8 @@ func (r *request) message(m mailbox.Message) (b fragment) {
 	}
 	b.add(` {}</span>`, r.time(m.ShownAt()))
 	if !m.Outgoing {
-		b.add(`<a href="{}#write">Answer<span class="spoken"> {}</span></a>`, r.transcriptURL(m.Key(), "answers", m.MessageID, "from", m.Peer.ID), author(m))
+		b.add(`<a href="{}#write" data-answers="{}">Answer<span class="spoken"> {}</span></a>`,
+			r.transcriptURL(m.Key(), "answers", answerKey(m)), answerKey(m), author(m))
 	}
 	b.add(`</div>`)
 	if first, ok := r.answered(m); ok {

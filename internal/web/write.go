@@ -12,45 +12,21 @@ import (
 	"github.com/ace-toolkit/ace/internal/app/send"
 )
 
-// errGone is the error for an answer to a message that its conversation does not have.
-var errGone = errors.New("the message that you answer has been deleted or withdrawn, so this form now writes a new message")
-
-// toAnswer returns the message of a conversation that the URL asks to answer, or the zero message.
-func (r *request) toAnswer(k mailbox.Key) (mailbox.Message, error) {
-	return r.findAnswered(k, r.Form.Get("answers"), r.Form.Get("from"))
-}
-
-// findAnswered returns a received message of a conversation, or the zero message if id is "".
-func (r *request) findAnswered(k mailbox.Key, id, from string) (mailbox.Message, error) {
-	if id == "" {
-		return mailbox.Message{}, nil
-	}
-	m, err := r.s.Mailbox().Find(r.Context(), id, mailbox.Filter{Peer: from, Received: true})
-	if isUnknown(err) || err == nil && m.Key() != k {
-		return mailbox.Message{}, errGone
-	}
-	return m, err
-}
-
 // composer returns the form for a new message or an answer.
 func (r *request) composer(k mailbox.Key, t transcript) (b fragment, err error) {
-	m, err := r.toAnswer(k)
+	m, err := r.toAnswer(k, t)
 	gone := errors.Is(err, errGone)
 	if err != nil && !gone {
 		return b, err
 	}
 	b.add(`<form method="post" action="{}" enctype="multipart/form-data" class="card" id="write" data-draft="{}">{}`,
-		r.transcriptURL(k, "answers", m.MessageID, "from", m.Peer.ID), r.draftKey(k.Peer, k.ThreadID), formID())
+		r.transcriptURL(k), r.draftKey(k.Peer, k.ThreadID), formID())
 	b.warn(t.obstacle)
 	if gone && r.Method != http.MethodPost { // after a form, the page starts with that cause
 		b.warn(errGone.Error())
 	}
-	if m.MessageID != "" {
-		b.add(`<p>Answers {}: {} <a href="{}#write">Cancel</a></p>`, author(m), preview(m), r.transcriptURL(k))
-	} else {
-		b.add(`{}`, r.questionChoice(k, t))
-	}
-	if r.needsAgent(k, m.MessageID) {
+	b.add(`{}`, answerChoice(m))
+	if r.needsAgent(k, "") { // the style sheet hides the field while the box is ticked
 		choice, err := r.agentChoice()
 		if err != nil {
 			return b, err
@@ -79,7 +55,7 @@ func (r *request) agentChoice() (fragment, error) {
 			options.add(`<option value="{}">+{}</option>`, a.Name, a.Name)
 		}
 	}
-	return build(`<label>Agent <select name="agent">{}</select></label>`, options), err
+	return build(`<label class="agent">Agent <select name="agent">{}</select></label>`, options), err
 }
 
 func (r *request) write() error {
@@ -90,10 +66,7 @@ func (r *request) write() error {
 	if r.onlyEdits() {
 		return r.renderTranscript(k, nil)
 	}
-	m, err := r.toAnswer(k)
-	if err == nil && m.MessageID == "" {
-		m, err = r.chosenQuestion(k)
-	}
+	m, err := r.selected(k)
 	if errors.Is(err, errGone) {
 		return r.renderTranscript(k, apperr.Usagef("%v", err))
 	} else if err != nil {

@@ -17,7 +17,14 @@ func (b *Mailbox) SaveDraft(ctx context.Context, d Draft) error {
 		return fault.New(fault.InvalidArgument, "the draft has %d bytes; shorten it to at most %d", len(d.Text), maxDraftBytes)
 	}
 	return b.store.Update(ctx, func(tx *store.Tx) error {
-		return tx.SaveDraft(store.Draft{Peer: d.Key.Peer, ThreadID: d.Key.ThreadID, UpdatedAt: b.now(), Text: []byte(d.Text)})
+		return tx.SaveDraft(store.Draft{
+			Peer:        d.Key.Peer,
+			ThreadID:    d.Key.ThreadID,
+			UpdatedAt:   b.now(),
+			Text:        []byte(d.Text),
+			AnswersID:   d.AnswersID,
+			AnswersPeer: d.AnswersPeer,
+		})
 	})
 }
 
@@ -44,5 +51,12 @@ func (b *Mailbox) Drafts(ctx context.Context) (list []Draft, err error) {
 }
 
 func draftOf(d store.Draft) Draft {
-	return Draft{Key: Key{d.Peer, d.ThreadID}, Text: string(d.Text), UpdatedAt: d.UpdatedAt, Damaged: d.Damaged != nil}
+	return Draft{
+		Key:         Key{d.Peer, d.ThreadID},
+		Text:        string(d.Text),
+		UpdatedAt:   d.UpdatedAt,
+		Damaged:     d.Damaged != nil,
+		AnswersID:   d.AnswersID,
+		AnswersPeer: d.AnswersPeer,
+	}
 }

@@ -199,4 +199,7 @@ type Draft struct {
 	Text      string
 	UpdatedAt int64 // set by SaveDraft
 	Damaged   bool  // the stored text cannot be decrypted
+
+	// The ID and the sender of the message that the draft answers, or "".
+	AnswersID, AnswersPeer string
 }

@@ -84,10 +84,11 @@ const (
 	Suspend  Command = "suspend"
 	Quit     Command = "quit"
 
-	Send   Command = "send"
-	Editor Command = "editor"
-	Attach Command = "attach"
-	Close  Command = "close"
+	Send    Command = "send"
+	Editor  Command = "editor"
+	Attach  Command = "attach"
+	NoReply Command = "no-reply"
+	Close   Command = "close"
 )
 
 // Scope says when a binding is active.
@@ -157,6 +158,7 @@ var defaults = []Binding{
 	{"Write", Send, Typing, keys{"ctrl+s"}, "send the draft or form"},
 	{"Write", Editor, Typing, keys{"ctrl+e"}, "edit the draft in $EDITOR"},
 	{"Write", Attach, Typing, keys{"ctrl+o"}, "attach a file to the draft"},
+	{"Write", NoReply, Typing, keys{"ctrl+r"}, "let the draft answer no message"},
 	{"Write", Close, Typing, keys{"esc"}, "close and keep the draft"},
 
 	{"Decide", Accept, Browsing, keys{"a"}, "accept, approve or release"},

@@ -1,6 +1,8 @@
 package markup
 
 import (
+	"bytes"
+	"sort"
 	"strings"
 	"unicode/utf8"
 
@@ -15,6 +17,7 @@ import (
 // flow collects styled text. It joins adjacent text of one role before it sanitises
 // it, because the parser splits text at every character that could be syntax.
 type flow struct {
+	block   ast.Node
 	lines   []draw.Line
 	role    theme.Role
 	pending strings.Builder
@@ -47,7 +50,8 @@ func appendText(l draw.Line, role theme.Role, text string) draw.Line {
 // inlines returns at least one line. It keeps the line breaks of the source, as chat
 // programs do.
 func (r *renderer) inlines(block ast.Node, role theme.Role) []draw.Line {
-	f := flow{lines: make([]draw.Line, 1)}
+	f := flow{block: block, lines: make([]draw.Line, 1)}
+	f.write(role, r.indentation(block, 0))
 	r.children(&f, block, role)
 	f.flush()
 	return f.lines
@@ -58,22 +62,23 @@ func (r *renderer) children(f *flow, parent ast.Node, role theme.Role) {
 		switch n := n.(type) {
 		case *ast.Text:
 			f.write(role, r.text(n))
+			if n.HardLineBreak() && bytes.HasPrefix(r.source[n.Segment.Stop:], []byte(`\`)) {
+				f.write(role, `\`) // it continues a command
+			}
 			if (n.SoftLineBreak() || n.HardLineBreak()) && (n.NextSibling() != nil || parent.Type() == ast.TypeInline) {
 				f.flush()
 				f.lines = append(f.lines, nil)
+				f.write(role, r.indentation(f.block, n.Segment.Stop+1))
 			}
 		case *ast.CodeSpan:
 			r.children(f, n, theme.Code)
 		case *ast.Emphasis:
-			r.children(f, n, emphasisRole(n.Level))
+			r.emphasis(f, n)
 		case *ast.Link:
 			r.link(f, n, n.Destination, n.Title)
 		case *ast.Image:
 			f.write(theme.Remark, "Image: ")
 			r.link(f, n, n.Destination, n.Title)
-		case *ast.AutoLink:
-			f.write(theme.Link, string(n.URL(r.source)))
-			r.Links = append(r.Links, string(n.URL(r.source)))
 		default:
 			r.children(f, n, role)
 		}
@@ -83,25 +88,50 @@ func (r *renderer) children(f *flow, parent ast.Node, role theme.Role) {
 	}
 }
 
-func emphasisRole(level int) theme.Role {
-	switch level {
-	case struck:
-		return theme.Struck
-	case 1:
-		return theme.Italic
+// indentation returns the white space that the parser has removed from a line of a paragraph. The
+// line is the first that starts at or after an offset.
+func (r *renderer) indentation(block ast.Node, offset int) string {
+	lines := block.Lines()
+	i := sort.Search(lines.Len(), func(i int) bool { return lines.At(i).Start >= offset })
+	isTopLevel := block.Kind() == ast.KindParagraph && block.Parent().Kind() == ast.KindDocument
+	if i == lines.Len() || (i == 0 && !isTopLevel) {
+		return ""
 	}
-	return theme.Bold
+
+	column := func(line int) int {
+		const maxIndentation = 200
+		start := lines.At(line).Start
+		before := r.source[max(0, start-maxIndentation):start]
+		return len(termtext.ExpandTabs(string(before[bytes.LastIndexByte(before, '\n')+1:])))
+	}
+	if isTopLevel {
+		return strings.Repeat(" ", column(i))
+	}
+	return strings.Repeat(" ", max(0, column(i)-column(0)))
 }
 
+func (r *renderer) emphasis(f *flow, n *ast.Emphasis) {
+	switch n.Level {
+	case struck:
+		r.children(f, n, theme.Struck)
+	case italic: // *test* may be a glob, so its asterisks stay
+		f.write(theme.Italic, "*")
+		r.children(f, n, theme.Italic)
+		f.write(theme.Italic, "*")
+	default:
+		r.children(f, n, theme.Bold)
+	}
+}
+
+// text keeps backslashes and character references, except the escape of a table's separator.
 func (r *renderer) text(n *ast.Text) string {
-	if !n.IsRaw() {
-		return unescape(n.Value(r.source))
+	text := strings.ReplaceAll(string(n.Value(r.source)), "\n", " ")
+	_, inCell := n.Parent().(*cell)
+	_, inSpanOfCell := n.Parent().Parent().(*cell)
+	if inCell || inSpanOfCell {
+		return strings.ReplaceAll(text, `\|`, "|")
 	}
-	code := strings.ReplaceAll(string(n.Value(r.source)), "\n", " ")
-	if _, inCell := n.Parent().Parent().(*cell); inCell {
-		return strings.ReplaceAll(code, `\|`, "|")
-	}
-	return code
+	return text
 }
 
 // unescape resolves backslash escapes and character references in one pass, so that

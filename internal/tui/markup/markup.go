@@ -1,7 +1,8 @@
 // Package markup renders the Markdown and JSON of a message as a document.
 //
 // The text is untrusted. It reaches the screen only through package draw, which
-// sanitises it. The renderer hides nothing but Markdown's own punctuation: HTML and
+// sanitises it. A text without clear signs of Markdown keeps every character. In any other,
+// the renderer hides nothing but Markdown's own punctuation: HTML, escapes and
 // link definitions stay visible as text, and every link shows its target.
 package markup
 
@@ -23,18 +24,37 @@ type Rendered struct {
 	Doc   *draw.Doc
 	Code  []CodeBlock
 	Links []string // targets, in order of appearance; not sanitised
+	Hides bool     // Doc may lack characters of the text
 }
 
 // CodeBlock is a block of code as it was written. It is not sanitised.
 type CodeBlock struct{ Language, Text string }
 
-// Render indents text that is a JSON object or array, and otherwise reads it as Markdown.
+// Render indents text that is a JSON object or array, formats Markdown, and shows any other text
+// as it was written.
 func Render(text string) Rendered {
 	if indented, ok := indentJSON(text); ok {
 		return Rendered{Doc: new(draw.Doc).Lines(codeLines(indented, "json")...)}
 	}
-	r := renderer{source: []byte(strings.ReplaceAll(strings.TrimPrefix(text, "\ufeff"), "\r\n", "\n"))}
-	r.Doc = r.blocks(parse(r.source), false)
+
+	text = strings.ReplaceAll(strings.TrimPrefix(text, "\ufeff"), "\r\n", "\n")
+	sections := splitDiffs(strings.Trim(text, "\n"))
+	r := renderer{Rendered: Rendered{Doc: new(draw.Doc)}}
+	for _, s := range sections {
+		if s.isDiff {
+			r.Doc.Gap().Append(literal([]section{s}))
+			continue
+		}
+
+		r.source = []byte(s.text)
+		root := parse(r.source)
+		r.Hides = r.Hides || isMarkdown(root)
+		r.Doc.Gap().Append(r.blocks(root, false))
+	}
+
+	if !r.Hides {
+		r.Doc = literal(sections)
+	}
 	return r.Rendered
 }
 
@@ -44,9 +64,16 @@ func Preview(text string) string {
 	if !strings.ContainsAny(text, "#*`[") {
 		return text
 	}
-	r := renderer{source: []byte(text)}
+
+	first := splitDiffs(text)[0]
+	r := renderer{source: []byte(first.text)}
+	root := parse(r.source)
+	if first.isDiff || !isMarkdown(root) {
+		return text
+	}
+
 	var parts []string
-	for n := parse(r.source).FirstChild(); n != nil && (n.Kind() == ast.KindHeading || n.Kind() == ast.KindParagraph); n = n.NextSibling() {
+	for n := root.FirstChild(); n != nil && (n.Kind() == ast.KindHeading || n.Kind() == ast.KindParagraph); n = n.NextSibling() {
 		for _, line := range r.inlines(n, theme.Content) {
 			parts = append(parts, line.String())
 		}
@@ -133,9 +160,12 @@ func (r *renderer) list(doc *draw.Doc, list *ast.List) {
 			doc.Gap()
 		}
 		marker := draw.Text(theme.Muted, "• ")
+		if list.Marker == '+' { // in an indented diff, the two sides must differ
+			marker = draw.Text(theme.Content, "+ ")
+		}
 		if list.IsOrdered() {
 			// CommonMark would renumber the items, but a reply to "3." must stay "3.".
-			if written, ok := r.itemNumber(item); ok && written != list.Start {
+			if written, ok := r.itemNumber(item); ok {
 				number = written
 			}
 			marker = draw.Text(theme.Content, strconv.Itoa(number)+string(list.Marker)+" ")

@@ -23,16 +23,17 @@ func screen(text string, width, pan int) string {
 func TestRender(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"line breaks":       {"one\r\ntwo\n\nthree", "one\ntwo\n\nthree"},
-		"inline":            {"# A *b*\n**c** `d*e*` ~~f~~ ~5 to ~10", "# A b\n\nc d*e* f ~5 to ~10"},
-		"escapes":           {`\*a\* &lt; \&lt; &#27;[2J R&D; C:\dir`, `*a* < &lt; \x1b[2J R&D; C:\dir`},
+		"inline":            {"# A *b*\n**c** `d*e*` ~~f~~ ~5 to ~10", "# A *b*\n\nc d*e* f ~5 to ~10"},
+		"bold":              {"**a:** (**b**), **`c`**. **語**です", "a: (b), c. 語です"},
+		"fenced diff":       {"```\n- a\n+ b\n```", "│ - a\n│ + b"},
 		"hanging indent":    {"- aaaa bbbb cccc dddd eeee **ffff gggg** hhhh\n  - b", "• aaaa bbbb cccc dddd eeee ffff\n  gggg hhhh\n  • b"},
-		"written numbers":   {"2. a\n5. b\n\nx\n\n1. c\n1. d", "2. a\n5. b\n\nx\n\n1. c\n2. d"},
-		"quote":             {"> a\n> b", "▎ a\n▎ b"},
+		"written numbers":   {"2. a\n5. b\n\n**x**\n\n1. c\n1. d", "2. a\n5. b\n\nx\n\n1. c\n1. d"},
+		"quote":             {"> **a**\n> b", "▎ a\n▎ b"},
 		"link target":       {"[https://a.example](b.example)", "https://a.example (b.example)"},
 		"image":             {`![x](b.png "t")`, `Image: x (b.png "t")`},
 		"nothing is hidden": {"<!-- a -->\n\n[b]: c", "<!-- a -->\n\n[b]: c"},
 		"table":             {"Intro\n| a | 語 |\n|---|--:|\n| `x\\|y` | 1 | extra\n|", "Intro\n\na   │ 語\n────┼───\nx|y │  1 │ extra\n"},
-		"no table":          {"a | b\n- | - | -", "a | b\n\n• | - | -"},
+		"no table":          {"a | b\n- | - | -", "a | b\n- | - | -"},
 		"code":              {"```go\nif a {\n\treturn \"" + strings.Repeat("x", 30) + "\"\n```", "╭ go\n│ if a {\n│     return \"xxxxxxxxxxxxxxxxxxx›"},
 		"JSON":              {` {"a":[1.10],"a":"*b*"}`, "{\n  \"a\": [\n    1.10\n  ],\n  \"a\": \"*b*\"\n}"},
 		"JSON in a fence":   {"```\n{\"a\":1}\n```", "│ {\n│   \"a\": 1\n│ }"},
@@ -43,8 +44,41 @@ func TestRender(t *testing.T) {
 	}
 }
 
+func TestPastedTextKeepsEveryCharacter(t *testing.T) {
+	for _, text := range []string{
+		"rm build/*/tmp/*.o",
+		"ls *test* **/tmp/** src/**/a/**/b *.go *.md",
+		"2*3*4 + 2**3**4 = a * b * c",
+		"pkg/__init__.py __main__ _private_ f(*args, **kwargs)",
+		`\\host\share\_a C:\*.txt grep 'a\.b\|c' &lt; &#27;`,
+		"handlers[0](a.b) [a-z](x|y) vector<std::string> <a@b.example>",
+		"- debug = true\n+ debug = false",
+		"--- a/x.md\n+++ b/x.md\n@@ -1,2 +1,2 @@\n ## Title\n-   **a**\n+   **b**",
+		"make \\\n  all",
+		"Traceback:\n  File \"a.py\"\n    f(x)\n   ~~~^^^",
+		"  indented\n      log",
+		">>> 1 + 1",
+		"* * * * * backup",
+		"Total\n=====",
+	} {
+		if got := screen(text, 80, 0); got != text || Render(text).Hides || Preview(text) != text {
+			t.Errorf("%q is shown as %q, with the preview %q", text, got, Preview(text))
+		}
+
+		report := "**Result**\n\n" + text
+		if got := screen(report, 80, 0); got != "Result\n\n"+text || !Render(report).Hides {
+			t.Errorf("%q is shown as %q", report, got)
+		}
+	}
+
+	const script = "# clean up\nkill `cat pid`\n> log\n---\n- 5"
+	if got := screen(script, 80, 0); got != script {
+		t.Errorf("the script is shown as %q", got)
+	}
+}
+
 func TestOnlyWideBlocksScrollSideways(t *testing.T) {
-	got := screen("text\n\n    short\n\nand\n\n    0123456789abcdef\n    0123456", 12, 99)
+	got := screen("**text**\n\n    short\n\nand\n\n    0123456789abcdef\n    0123456", 12, 99)
 	if want := "text\n\n│ short\n\nand\n\n│ ‹789abcdef\n│ ‹"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -66,7 +100,8 @@ func costly(size int) map[string]string {
 		"deep JSON": strings.Repeat("[", size/2) + strings.Repeat("]", size/2),
 		"wide cell": strings.Repeat("x", size/2) + "|a\n-|-\n" + strings.Repeat("a|b\n", size/8),
 	}
-	for _, unit := range []string{">", "- ", "1. ", "[a](", "[", "*a ", "*a_ ", "`a``", "<a:", "|", "|-|\n", "a|b\n-|-|-\n", "&", "\n", "word ", `["`} {
+	for _, unit := range []string{">", "- ", "1. ", "[a](", "[", "*a ", "*a_ ", "`a``", "<a:", "|", "|-|\n", "a|b\n-|-|-\n", "&", "\n", "word ", "+\na\n", "-\n", `["`} {
+		texts["report of "+unit] = "## a\n" + strings.Repeat(unit, size/len(unit))
 		texts[unit] = strings.Repeat(unit, size/len(unit))
 		texts["paragraphs of "+unit] = strings.Repeat(strings.Repeat(unit, 8000/len(unit))+"\n\n", size/8000)
 	}

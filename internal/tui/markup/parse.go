@@ -17,9 +17,9 @@ const (
 	maxColumns     = 64
 )
 
-// newParser leaves out HTML and link definitions, which would hide text. Tables and
-// strikethrough are implemented here, because importing goldmark's package extension
-// adds a millisecond to the start of every ace command.
+// newParser leaves out HTML, autolinks, link definitions and underlined headings, which would
+// hide text. Tables and strikethrough are implemented here, because importing goldmark's package
+// extension adds a millisecond to the start of every ace command.
 var newParser = sync.OnceValue(func() parser.Parser {
 	inOrder := func(values ...any) (list []util.PrioritizedValue) {
 		for i, v := range values {
@@ -29,13 +29,20 @@ var newParser = sync.OnceValue(func() parser.Parser {
 	}
 	return parser.NewParser(
 		parser.WithBlockParsers(inOrder(
-			parser.NewSetextHeadingParser(), parser.NewThematicBreakParser(), shallow{parser.NewListParser()},
-			parser.NewListItemParser(), parser.NewCodeBlockParser(), parser.NewATXHeadingParser(),
-			parser.NewFencedCodeBlockParser(), shallow{parser.NewBlockquoteParser()}, parser.NewParagraphParser(),
+			except{parser.NewThematicBreakParser(), []string{"* * * *"}}, // a crontab
+			except{shallow{parser.NewListParser()}, []string{"* * ", "* */"}},
+			parser.NewListItemParser(),
+			parser.NewCodeBlockParser(),
+			parser.NewATXHeadingParser(),
+			except{parser.NewFencedCodeBlockParser(), []string{"~"}}, // a compiler's underline
+			except{shallow{parser.NewBlockquoteParser()}, []string{">>", ">=", ">&", ">/"}},
+			parser.NewParagraphParser(),
 		)...),
 		parser.WithInlineParsers(inOrder(
-			bounded{parser.NewCodeSpanParser()}, bounded{parser.NewLinkParser()}, bounded{parser.NewAutoLinkParser()},
-			bounded{parser.NewEmphasisParser()}, bounded{strikeParser{}},
+			bounded{parser.NewCodeSpanParser()},
+			linkParser{bounded{parser.NewLinkParser()}},
+			bounded{emphasisParser{'*'}},
+			bounded{emphasisParser{'~'}},
 		)...),
 		parser.WithParagraphTransformers(inOrder(tableFinder{})...),
 	)
@@ -71,28 +78,4 @@ func (b bounded) CloseBlock(parent ast.Node, r text.Reader, pc parser.Context) {
 	if closer, ok := b.InlineParser.(parser.CloseBlocker); ok {
 		closer.CloseBlock(parent, r, pc)
 	}
-}
-
-// struck is the level of the emphasis node that stands for ~~text~~.
-const struck = -1
-
-// strikeParser requires two tildes, so that "~5 to ~10" stays as it is.
-type strikeParser struct{}
-
-func (strikeParser) Trigger() []byte                           { return []byte{'~'} }
-func (strikeParser) IsDelimiter(b byte) bool                   { return b == '~' }
-func (strikeParser) CanOpenCloser(a, b *parser.Delimiter) bool { return a.Char == b.Char }
-func (strikeParser) OnMatch(int) ast.Node                      { return ast.NewEmphasis(struck) }
-
-func (p strikeParser) Parse(_ ast.Node, r text.Reader, pc parser.Context) ast.Node {
-	before := r.PrecendingCharacter()
-	line, segment := r.PeekLine()
-	d := parser.ScanDelimiter(line, before, 2, p)
-	if d == nil || d.OriginalLength != 2 || before == '~' {
-		return nil
-	}
-	d.Segment = segment.WithStop(segment.Start + 2)
-	r.Advance(2)
-	pc.PushDelimiter(d)
-	return d
 }
