@@ -105,7 +105,7 @@ func (c *call) outgoingResult(ctx context.Context, o core.Outgoing) result {
 func (c *call) entry(ctx context.Context) (core.Outgoing, error) {
 	out, err := c.sender.Outgoing(ctx, c.args.text("messageId"))
 	if errors.Is(err, fault.InvalidArgument) {
-		err = apperr.SetHint(err, "use a messageId from ace_send or from the action list")
+		err = setHint(err, say("use a messageId from %s or from the action list", aceSend))
 	}
 	c.peer = out.To
 	return out, err
@@ -113,7 +113,7 @@ func (c *call) entry(ctx context.Context) (core.Outgoing, error) {
 
 func (c *call) outbox(ctx context.Context) (result, error) {
 	if !c.args.has("messageId") && c.args.has("waitFor") {
-		return result{}, badArgument("add the messageId that ace_send returned", "waitFor needs the argument messageId")
+		return result{}, badCall(say("add the messageId that %s returned", aceSend), "waitFor needs the argument messageId")
 	}
 	if !c.args.has("messageId") {
 		return c.await(ctx, c.outboxPage)
