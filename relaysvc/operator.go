@@ -94,6 +94,13 @@ func (o Operator) Account(ctx context.Context, aceID string) (relaydb.Account, e
 	return a, operatorError(err)
 }
 
+// QueueShares returns the senders of the packets that wait for an identity. The sender of the
+// oldest packet comes first. Code: storage_failed.
+func (o Operator) QueueShares(ctx context.Context, aceID string) ([]relaydb.QueueShare, error) {
+	shares, err := o.server.db.QueueShares(ctx, aceID, o.Now())
+	return shares, operatorError(err)
+}
+
 // Uploads returns the number and the total size of an identity's uploads, or of all for "".
 // Code: storage_failed.
 func (o Operator) Uploads(ctx context.Context, aceID string) (count, bytes int64, err error) {

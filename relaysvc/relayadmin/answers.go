@@ -68,6 +68,8 @@ type Identity struct {
 	Quota        *Quota  `json:"quota"`
 	// Uploads is nil in a list, and if there are none.
 	Uploads *Uploads `json:"uploads,omitempty"`
+	// Waiting is nil in a list, and if no packet waits.
+	Waiting *Waiting `json:"waiting,omitempty"`
 }
 
 // The states of an identity.

@@ -236,10 +236,17 @@ func (r Relay) identity(q *http.Request) (any, error) {
 		return nil, err
 	}
 	a, err := r.Account(q.Context(), id)
-	i := newIdentity(a)
-	if err == nil {
-		i.Uploads, err = r.uploads(q.Context(), id)
+	if err != nil {
+		return nil, err
 	}
+	shares, err := r.QueueShares(q.Context(), id)
+	if err != nil {
+		return nil, err
+	}
+
+	i := newIdentity(a)
+	i.Waiting = newWaiting(shares)
+	i.Uploads, err = r.uploads(q.Context(), id)
 	return i, err
 }
 

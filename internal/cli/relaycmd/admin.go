@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -75,6 +76,22 @@ func (t *adminTarget) complete(a *command.Invocation) (err error) {
 	t.data = cmp.Or(t.data, file.Data, filepath.Join(a.DataDir(), "relay"))
 	t.socket = cmp.Or(t.socket, filepath.Join(t.data, adminSocket))
 	return nil
+}
+
+// flags returns the flags with which a suggested command selects the same store.
+func (t *adminTarget) flags() string { return storeFlags(t.data, t.config) }
+
+// storeFlags returns the flags that select a store. The configuration file, which may be "",
+// matters because it can name a PostgreSQL database.
+func storeFlags(data, config string) string {
+	var flags []string
+	if data != "" {
+		flags = append(flags, "--data", view.ShellQuote(data))
+	}
+	if config != "" {
+		flags = append(flags, "--config", view.ShellQuote(config))
+	}
+	return strings.Join(flags, " ")
 }
 
 func (t *adminTarget) db() string { return filepath.Join(t.data, "relay.db") }

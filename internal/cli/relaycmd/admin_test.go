@@ -74,7 +74,7 @@ func TestOneOfEach(t *testing.T) {
 			t.Errorf("%T: %q in %s", r, plural, out.String())
 		}
 	}
-	if err := checkIntact(one, "it"); !strings.HasSuffix(err.Error(), ": 1 problem") {
+	if err := checkIntact(one, "it", ""); !strings.HasSuffix(err.Error(), ": 1 problem") {
 		t.Error(err)
 	}
 }

@@ -73,7 +73,7 @@ store on a read-only disk can be backed up if its relay shut down cleanly.`,
 		b, err := runRelayBackup(ctx, a, &target, path)
 		switch {
 		case err != nil:
-			return hintLost(err, target.data)
+			return hintLost(err, target.flags())
 		case path == standardStream:
 			a.Say("wrote a backup of %s with the SHA-256 %s", view.Count(b.Size, "byte"), b.SHA256)
 		default:
@@ -81,7 +81,7 @@ store on a read-only disk can be backed up if its relay shut down cleanly.`,
 				return err
 			}
 		}
-		if err := checkIntact(b.Report, "the backup"); err != nil || keep == 0 {
+		if err := checkIntact(b.Report, "the backup", target.flags()); err != nil || keep == 0 {
 			return err
 		}
 		return pruneBackups(a, path, keep)

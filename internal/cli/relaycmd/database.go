@@ -9,7 +9,6 @@ import (
 
 	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
-	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/cli/command"
 	"github.com/ace-toolkit/ace/relaysvc"
 	"github.com/ace-toolkit/ace/relaysvc/relayadmin"
@@ -52,9 +51,9 @@ func (t *adminTarget) openDatabase(ctx context.Context, a *command.Invocation, d
 	}
 	db, err := relaysvc.OpenDatabase(ctx, settings, a.Now)
 	if err != nil {
-		return true, hintDatabase(err, t.data)
+		return true, hintDatabase(err, t.flags())
 	}
-	err = hintDatabase(errors.Join(do(db), db.Close()), t.data)
+	err = hintDatabase(errors.Join(do(db), db.Close()), t.flags())
 	if fault.CodeOf(err) == fault.StorageFailed {
 		err = apperr.DefaultHint(err, "check that database.url names the right database and that its server runs")
 	}
@@ -68,15 +67,15 @@ func errNoDatabase(what string) error {
 
 // hintDatabase adds the next step to an error of a PostgreSQL store, or of a store
 // on the wrong side of a migration.
-func hintDatabase(err error, data string) error {
+func hintDatabase(err error, flags string) error {
 	switch {
 	case errors.Is(err, relaysvc.ErrNotMigrated):
-		return apperr.SetHint(err, "move it with ace relay migrate --data %s; or unset database.url to use it; or choose another --data folder", view.ShellQuote(data))
+		return apperr.SetHint(err, "move it with ace relay migrate %s; or unset database.url to use it; or choose another --data folder", flags)
 	case errors.Is(err, relaydb.ErrMoved):
 		return apperr.SetHint(err, "set ACE_RELAY_DATABASE_URL or database.url; if the migration was interrupted, run ace relay migrate again")
 	case errors.Is(err, relaysvc.ErrDatabase) && errors.Is(err, relaydb.ErrLost):
-		return apperr.SetHint(err, "check that database.url names the right database; or restore a backup: ace relay restore FILE --data %s; "+
-			"or accept the data that it holds: ace relay restore --adopt --data %[1]s; or start over and release all handles: ace relay reset --data %[1]s", view.ShellQuote(data))
+		return apperr.SetHint(err, "check that database.url names the right database; or restore a backup: ace relay restore FILE %s; "+
+			"or accept the data that it holds: ace relay restore --adopt %[1]s; or start over and release all handles: ace relay reset %[1]s", flags)
 	case errors.Is(err, relaysvc.ErrDatabase):
 		return apperr.SetHint(err, "correct the server or database.url (ACE_RELAY_DATABASE_URL), then try again")
 	}
@@ -129,7 +128,7 @@ func (t *adminTarget) restoreDatabase(ctx context.Context, a *command.Invocation
 	if err := a.Print(relayRestored{storeReport: storeReport(result), Path: db.Name()}); err != nil {
 		return err
 	}
-	return checkIntact(result, "the store")
+	return checkIntact(result, "the store", t.flags())
 }
 
 // hasStore reports whether the database has a relay's tables. Without them the store may

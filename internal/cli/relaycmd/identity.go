@@ -79,6 +79,24 @@ func (i relayIdentity) Render(p *view.Page) {
 	if i.Quota != nil {
 		p.Row("quota", packets(i.Quota.Entries, i.Quota.Bytes))
 	}
+	if i.Waiting != nil {
+		waitingRows(p, i.Waiting)
+	}
+}
+
+// shownSenders limits the senders in the text form of a queue.
+const shownSenders = 10
+
+func waitingRows(p *view.Page, w *relayadmin.Waiting) {
+	p.Row("oldest packet", p.Time(w.OldestAt)+", from "+p.ID(w.OldestFrom))
+
+	shown := w.Senders[:min(len(w.Senders), shownSenders)]
+	for _, s := range shown {
+		p.Row("sender", p.ID(s.ACEID)+": "+packets(s.Entries, s.Bytes)+", oldest "+p.Time(s.OldestAt))
+	}
+	if others := w.SenderCount - len(shown); others > 0 {
+		p.Row("other senders", p.Number(int64(others)))
+	}
 }
 
 // uploadsRow adds a row if there are uploads.
@@ -134,7 +152,13 @@ func newRelayIdentityListCmd(a *command.Invocation) *cobra.Command {
 }
 
 func newRelayIdentityShowCmd(a *command.Invocation) *cobra.Command {
-	c := &cobra.Command{Use: "show ACE_ID", Short: "Show an identity's registration and queue"}
+	c := &cobra.Command{
+		Use:   "show ACE_ID",
+		Short: "Show an identity's registration and queue",
+		Long: `Show an identity's registration and queue: the oldest waiting packet, and the
+10 senders with the most bytes (100 in JSON). A packet waits until the identity
+fetches and acknowledges it. The relay cannot tell messages from receipts.`,
+	}
 	return identityLeaf(a, c, []any{relayIdentity{}}, func(ctx context.Context, r *relayadmin.Client, aceID string) error {
 		i, err := r.Identity(ctx, aceID)
 		if err != nil {

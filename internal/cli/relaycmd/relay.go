@@ -126,7 +126,10 @@ func runRelayServe(ctx context.Context, a *command.Invocation, o *relayOptions) 
 	reload := &relayReload{
 		app: a, settings: &o.settings, started: loaded, current: loaded, level: level, usual: level.Level(), log: slog.New(config.Log),
 	}
-	defer func() { err = hintDamaged(hintLost(hintHolder(err), loaded.Data), loaded.Data) }()
+	defer func() {
+		flags := storeFlags(loaded.Data, o.settings.path(a))
+		err = hintDamaged(hintLost(hintHolder(err), flags), flags)
+	}()
 	if dev {
 		return runDevRelay(ctx, a, o.developer, config, reload)
 	}

@@ -93,24 +93,24 @@ func (r relayReset) Render(p *view.Page) {
 	p.Row("its packets", view.OrDash(r.ReplacedPackets))
 }
 
-// hintLost adds the two ways to continue after the database in data was lost.
-func hintLost(err error, data string) error {
+// hintLost adds the two ways to continue after a database was lost. flags is from storeFlags.
+func hintLost(err error, flags string) error {
 	if !errors.Is(err, relaydb.ErrLost) || errors.Is(err, relaysvc.ErrDatabase) {
-		return hintDatabase(err, data)
+		return hintDatabase(err, flags)
 	}
-	return hintRestore(err, data)
+	return hintRestore(err, flags)
 }
 
-// hintDamaged is hintLost for a corrupt database. err must be about the store in
-// data, not about a backup.
-func hintDamaged(err error, data string) error {
+// hintDamaged is hintLost for a corrupt database. err must be about the store that
+// flags selects, not about a backup.
+func hintDamaged(err error, flags string) error {
 	if !relaydb.IsDamaged(err) {
 		return err
 	}
-	return hintRestore(err, data)
+	return hintRestore(err, flags)
 }
 
-func hintRestore(err error, data string) error {
-	return apperr.SetHint(err, "restore a backup: ace relay restore FILE --force --data %s; "+
-		"or start over and release all handles: ace relay reset --data %[1]s; or, if the relay uses PostgreSQL, set database.url", view.ShellQuote(data))
+func hintRestore(err error, flags string) error {
+	return apperr.SetHint(err, "restore a backup: ace relay restore FILE --force %s; "+
+		"or start over and release all handles: ace relay reset %[1]s; or, if the relay uses PostgreSQL, set database.url", flags)
 }

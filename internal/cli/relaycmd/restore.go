@@ -187,7 +187,7 @@ func adoptFolder(ctx context.Context, a *command.Invocation, t *adminTarget, dry
 	}
 	report, err := relaydb.Adopt(ctx, t.db(), a.Now())
 	if err != nil {
-		return hintDamaged(hintLost(err, t.data), t.data)
+		return hintDamaged(hintLost(err, t.flags()), t.flags())
 	}
 	if err := t.record(a.Now(), "adopt", t.db(), func() error { return nil }); err != nil {
 		return err
@@ -196,7 +196,7 @@ func adoptFolder(ctx context.Context, a *command.Invocation, t *adminTarget, dry
 	if err := a.Print(relayRestored{storeReport: storeReport(result), Path: t.db()}); err != nil {
 		return err
 	}
-	return checkIntact(result, "the store")
+	return checkIntact(result, "the store", t.flags())
 }
 
 // hintForce suggests --force if a store already exists.

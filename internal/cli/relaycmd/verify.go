@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -55,7 +56,7 @@ if its relay shut down cleanly.`,
 		if err := a.Print(storeReport(r)); err != nil {
 			return err
 		}
-		return checkIntact(r, "the store")
+		return checkIntact(r, "the store", target.flags())
 	})
 }
 
@@ -98,7 +99,7 @@ func verifyStopped(ctx context.Context, a *command.Invocation, t *adminTarget) (
 		return r, err
 	}
 	r, err = verifyFile(ctx, a, t.db())
-	return r, hintDamaged(err, t.data)
+	return r, hintDamaged(err, t.flags())
 }
 
 func verifyFile(ctx context.Context, a *command.Invocation, path string) (relayadmin.Report, error) {
@@ -106,7 +107,7 @@ func verifyFile(ctx context.Context, a *command.Invocation, path string) (relaya
 	if err == nil {
 		warnUnguarded(a, r)
 	}
-	return relayadmin.NewReport(r), hintLost(hintUnfinished(err, filepath.Dir(path)), filepath.Dir(path))
+	return relayadmin.NewReport(r), hintLost(hintUnfinished(err, filepath.Dir(path)), storeFlags(filepath.Dir(path), ""))
 }
 
 // warnUnguarded warns that the store was read without its lock.
@@ -125,9 +126,10 @@ func hintUnfinished(err error, dir string) error {
 }
 
 // checkIntact returns an error if the report lists problems.
-func checkIntact(r relayadmin.Report, what string) error {
+func checkIntact(r relayadmin.Report, what, flags string) error {
 	if r.Whole {
 		return nil
 	}
-	return apperr.SetHint(fault.New(fault.StorageFailed, "%s is damaged: %s", what, view.Count(len(r.Problems), "problem")), "check the disk, then restore an intact backup: ace relay restore FILE --force")
+	return apperr.SetHint(fault.New(fault.StorageFailed, "%s is damaged: %s", what, view.Count(len(r.Problems), "problem")),
+		"check the disk, then restore an intact backup: %s", strings.TrimSpace("ace relay restore FILE --force "+flags))
 }

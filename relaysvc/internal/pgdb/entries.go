@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/relaysvc/internal/storerule"
 	"github.com/ace-toolkit/ace/relaysvc/relaydb"
 )
@@ -115,6 +116,24 @@ WHERE ace_id = $1 AND registered AND incarnation = $2`, []any{aceID, incarnation
 		return "", err
 	}
 	return storerule.NewestID(p.generation, p.seq), nil
+}
+
+const selectShares = `
+SELECT 'ace:sha256:' || encode(sender, 'hex'), count(*), sum(size)::bigint,
+  min(expires_at - CASE WHEN stranger THEN $1::bigint ELSE $2::bigint END) AS oldest
+FROM entries WHERE identity = (SELECT id FROM identities WHERE ace_id = $3) AND expires_at > $4
+GROUP BY sender ORDER BY oldest, min(seq)`
+
+// QueueShares is [relaydb.DB.QueueShares].
+func (d *DB) QueueShares(ctx context.Context, aceID string, now int64) ([]relaydb.QueueShare, error) {
+	var shares []relaydb.QueueShare
+	var s relaydb.QueueShare
+	args := []any{int64(wire.ContactRequestTTLSeconds), int64(wire.OfflineWindowSeconds), aceID, now}
+	err := d.each(ctx, selectShares, args, []any{&s.Sender, &s.Entries, &s.Bytes, &s.OldestAt}, func() bool {
+		shares = append(shares, s)
+		return true
+	})
+	return shares, err
 }
 
 // removeBatch is the LIMIT of one step of a long removal.

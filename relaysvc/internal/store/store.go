@@ -83,6 +83,7 @@ type Admission interface {
 type Admin interface {
 	Account(ctx context.Context, aceID string) (relaydb.Account, error)
 	Accounts(ctx context.Context, after string, limit int) ([]relaydb.Account, error)
+	QueueShares(ctx context.Context, aceID string, now int64) ([]relaydb.QueueShare, error)
 	Suspend(ctx context.Context, aceID string, suspended bool) error
 	Purge(ctx context.Context, aceID string, now int64) error
 	SetQuota(ctx context.Context, aceID string, q *relaydb.Quota) error
