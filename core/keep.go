@@ -89,7 +89,8 @@ func (k *maintenanceLoop) startDue(ctx context.Context) {
 		return
 	}
 	k.passes.Go(func() {
-		_, _ = k.e.RetryDue(ctx) // failures are recorded in the entries and retried
+		_, _ = k.e.RetryDue(ctx)         // failures are recorded in the entries and retried
+		_ = k.e.sendPendingReceipts(ctx) // the next pass repeats it
 		<-k.free
 	})
 }

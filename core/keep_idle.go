@@ -82,7 +82,7 @@ func (k *maintenanceLoop) isIdle(ctx context.Context) bool {
 	}
 	var held int
 	var pending []store.Due
-	var files []string
+	var files, receipts []string
 	err := k.e.store.View(ctx, func(tx *store.Tx) (err error) {
 		if pending, err = tx.OutboxDue(math.MaxInt64); err != nil {
 			return err
@@ -90,10 +90,13 @@ func (k *maintenanceLoop) isIdle(ctx context.Context) bool {
 		if held, err = tx.CountHeld(0); err != nil {
 			return err
 		}
+		if receipts, err = tx.PendingReceiptPeers(math.MaxInt64); err != nil {
+			return err
+		}
 		files, err = tx.FilePeers()
 		return err
 	})
-	return err == nil && len(pending)+held+len(files) == 0
+	return err == nil && len(pending)+held+len(files)+len(receipts) == 0
 }
 
 // awaitWork returns when ctx is done, the store has changed, a listener has connected or

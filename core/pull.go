@@ -112,6 +112,7 @@ func (e *Endpoint) pullInboxes(ctx context.Context, max int, observer inboxloop.
 	// The next pull or upkeep repeats what fails here.
 	if err == nil {
 		_ = e.noteOnline(ctx)
+		_ = e.sendPendingReceipts(ctx)
 	}
 	if err == nil && report.Missed == nil {
 		for _, relay := range e.relays {
@@ -159,4 +160,8 @@ func (e *Endpoint) inboxConfig() inboxloop.Config {
 		Relays: e.relays, Store: e.store, Client: e.client, Node: e.node, Presence: e.presence,
 		Clock: e.config.Clock, Heard: e.config.Heard, Sequential: e.config.PeersAtOnce == 1,
 	}
+}
+
+func (e *Endpoint) sendPendingReceipts(ctx context.Context) error {
+	return e.node.SendPendingReceipts(ctx, e.config.Clock)
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/ace-toolkit/ace/core/internal/presence"
 	"github.com/ace-toolkit/ace/core/internal/relayerr"
 	"github.com/ace-toolkit/ace/core/internal/sender"
+	"github.com/ace-toolkit/ace/core/store"
+	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/sys/progress"
 )
 
@@ -102,6 +104,7 @@ func (e *Endpoint) Upkeep(ctx context.Context) (UpkeepReport, error) {
 		{UpkeepPermit, true, false, u.listRefreshes},  // after the descriptor, which the requests carry
 		{UpkeepOutbox, false, false, u.sendDue},       // always runs, so that entries record why they wait
 		{UpkeepOutbox, true, false, u.releaseUploads}, // after the outbox, which expires files
+		{UpkeepOutbox, true, false, u.sendPendingReceipts},
 		{UpkeepPermit, true, false, u.repeatRequests},
 		{upkeepFeature, true, false, u.features.Turn},
 		{UpkeepPrune, false, false, u.prune},
@@ -272,6 +275,10 @@ func (u *upkeep) prune(ctx context.Context) (err error) {
 		return u.store.Scrub(ctx)
 	}
 	if u.report.Pruned, err = u.node.Prune(ctx, u.now); err != nil {
+		return err
+	}
+	err = u.store.Update(ctx, func(tx *store.Tx) error { return tx.PrunePendingReceipts(u.now - wire.OfflineWindowSeconds) })
+	if err != nil {
 		return err
 	}
 	if err := u.features.Prune(ctx); err != nil {

@@ -87,6 +87,7 @@ type Node struct {
 	resumed    atomic.Int64 // see Resumed
 
 	postLifetime atomic.Int64 // see SetPostLifetime
+	sendingReceipts atomic.Bool // SendPendingReceipts is running
 
 	rechecks     peers.LookupTimes // of withYoungPrekey
 	resendChecks peers.LookupTimes // of Resend

@@ -80,9 +80,10 @@ type dispatcher struct {
 	unpinned map[string]int64 // by sender, the lowest seq that waits at step 3
 
 	mu        sync.Mutex
-	paused    map[string]pause // by key
-	repinned  map[string]bool  // senders for whom a lookup has found a new signing key
-	succeeded bool             // a late job has succeeded
+	paused    map[string]pause     // by key
+	fullUntil map[string]time.Time // by peer; see isFull
+	repinned  map[string]bool      // senders for whom a lookup has found a new signing key
+	succeeded bool                 // a late job has succeeded
 }
 
 // pause is the failure that a key's jobs return until a given time.
@@ -104,12 +105,13 @@ func (n *Node) newDispatcher() *dispatcher {
 
 	return &dispatcher{
 		// The reader has its own sender, so that a backlog of messages cannot delay receiving.
-		sender:   sender.New(config),
-		cancel:   func() {},
-		overdue:  map[string]*job{},
-		unpinned: map[string]int64{},
-		paused:   map[string]pause{},
-		repinned: map[string]bool{},
+		sender:    sender.New(config),
+		cancel:    func() {},
+		overdue:   map[string]*job{},
+		unpinned:  map[string]int64{},
+		paused:    map[string]pause{},
+		fullUntil: map[string]time.Time{},
+		repinned:  map[string]bool{},
 	}
 }
 
@@ -309,6 +311,7 @@ func (d *dispatcher) sweep() (repinned map[string]bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.paused, func(_ string, p pause) bool { return !time.Now().Before(p.until) })
+	maps.DeleteFunc(d.fullUntil, func(_ string, until time.Time) bool { return !time.Now().Before(until) })
 
 	repinned = d.repinned
 	d.repinned = map[string]bool{}
@@ -320,6 +323,7 @@ func (d *dispatcher) resume() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	clear(d.paused)
+	clear(d.fullUntil)
 }
 
 // drain waits for all jobs, and cancels them when ctx is done. It reports whether a

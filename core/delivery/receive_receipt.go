@@ -76,7 +76,7 @@ func (n *Node) runReceiptJobs(ctx context.Context, d *dispatcher, jobs []*job) {
 		receipts[i] = j.receipt
 	}
 
-	n.sendReceipts(ctx, receipts...)
+	n.sendOrStoreReceipts(ctx, d, receipts)
 
 	for _, j := range jobs {
 		if j.receipt.Done {

@@ -36,6 +36,7 @@ var bounded = map[string]string{
 	"json_each":   "the failures of one attempt, one for each relay",
 	"undecrypted": "only messages that a peer could not decrypt",
 
+	"pending_receipt":  "empty unless a relay is full; PrunePendingReceipts",
 	"pairing":          "the owner makes each, and PrunePairings removes it",
 	"repeated_request": "one row a peer that is being asked; PrunePairings",
 }
