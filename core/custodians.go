@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 
+	"github.com/ace-toolkit/ace/core/fault"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -46,4 +47,30 @@ func custodiansOf(tx *store.Tx, messageID string) (list []Custodian, err error) 
 		list = append(list, Custodian{ACEID: r.ACEID, Name: name, ConfirmedAt: r.ConfirmedAt, ExpiresAt: r.ExpiresAt})
 	}
 	return list, err
+}
+
+// NoteDeposit records that a neighbour was asked for custody of a message, for
+// [Endpoint.DepositOrder]. The outbox entry and its retries do not change.
+func (e *Endpoint) NoteDeposit(ctx context.Context, messageID, neighbour string) error {
+	return e.store.UpdateUnsynced(ctx, func(tx *store.Tx) error { return tx.AddDeposit(messageID, neighbour) })
+}
+
+// DepositOrder returns the IDs of the messages that [Endpoint.OfferQueued] considers, except those
+// to the neighbour itself. The messages that the neighbour was least recently asked to store come first.
+func (e *Endpoint) DepositOrder(ctx context.Context, neighbour string) (messageIDs []string, err error) {
+	var failed []store.FailedAttempt
+	err = e.store.View(ctx, func(tx *store.Tx) (err error) {
+		failed, err = tx.DepositOrder(neighbour)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	for _, f := range failed {
+		if fault.Code(f.Code).Category() == fault.Transient {
+			messageIDs = append(messageIDs, f.MessageID)
+		}
+	}
+	return messageIDs, nil
 }

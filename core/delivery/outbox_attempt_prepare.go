@@ -31,6 +31,8 @@ type attempt struct {
 	stopped bool                   // cancelled before the post completed, so the attempt does not count
 	notes   map[string]access.Note // about the failures, by relay
 	result  *Attempted
+
+	copyLacksRecovery bool // neighbours got a packet without the recovery data
 }
 
 // recipient is what the packets of a round to one peer share.

@@ -43,7 +43,8 @@ func (n *Node) record(tx *store.Tx, a *attempt) (store.OutboxEntry, error) {
 	}
 	a.copyResultTo(&entry)
 
-	if a.Err == nil && a.issued != nil {
+	recoveryHasLeft := a.isRelayed() || (a.Err == nil && !a.copyLacksRecovery)
+	if recoveryHasLeft && a.issued != nil {
 		if err := n.peers.RecordIssued(tx, a.peer.ID, a.issued, a.now); err != nil {
 			return entry, err
 		}

@@ -101,7 +101,7 @@ func (n *Node) SendPending(ctx context.Context, peer string, clock func() int64)
 
 	var inFlight []string // the messages that may still await their receipt, oldest first
 	for _, id := range ids {
-		resealed, err := n.Reseal(ctx, id, clock())
+		resealed, err := n.sealRetry(ctx, id, clock())
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}

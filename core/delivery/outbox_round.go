@@ -395,7 +395,7 @@ func (r *round) post(ctx context.Context, sealed []*attempt) {
 func (n *Node) setRouterCallbacks(ctx context.Context, a *attempt) {
 	a.Settled = n.isSettled(a.entry.MessageID)
 	if n.unposted != nil {
-		a.Offer = func(ctx context.Context) { n.unposted(ctx, n.unpostedOf(a)) }
+		a.Offer = func(ctx context.Context) { n.unposted(ctx, n.copyForNeighbours(a)) }
 	}
 	if answered := n.repliesTo(ctx, a); answered != "" {
 		a.BeforeRelays = func(ctx context.Context) { n.repeatReceipt(ctx, a, answered) }

@@ -75,6 +75,8 @@ func (tx *Tx) ErasePeer(peer string, now int64) error {
 		"DELETE FROM pairing WHERE peer = ?",
 		"DELETE FROM repeated_request WHERE peer = ?",
 		"DELETE FROM absent_peer WHERE peer = ?",
+		"DELETE FROM pending_receipt WHERE peer = ?",
+		"DELETE FROM outbox_deposit WHERE neighbour = ?",
 		"DELETE FROM thread WHERE peer = ?",
 		"DELETE FROM audit WHERE peer = ?",
 		"DELETE FROM news WHERE peer = ?",

@@ -60,6 +60,7 @@ type link struct {
 	stalled             bool // a write has blocked for stallTimeout
 	announced           bool // the custodian should look for frames to redeliver
 	framesIn, framesOut int64
+	meeting             meeting
 }
 
 // outgoing is a frame that waits for a link's writer. The writer calls both
@@ -151,6 +152,7 @@ func (n *Node) register(ctx context.Context, l *link) error {
 	l.upAt, l.announced = n.now().Unix(), true
 	up := l.event(EventLinkUp)
 	up.Tier = l.standing.tier()
+	l.meeting.planning = true
 	n.offerTo(l.peer)
 	n.flush()
 	n.mu.Unlock()
@@ -160,6 +162,7 @@ func (n *Node) register(ctx context.Context, l *link) error {
 	}
 	n.emit(up)
 	n.host.Linked(l.peer)
+	n.wakeMeetings.notify()
 	n.wakeCustodian.notify()
 	// New goroutines, because the handshake has grown the stack of this one.
 	n.tasks.Go(func() { n.closeLink(l, n.readLoop(ctx, l)) })

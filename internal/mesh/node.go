@@ -68,6 +68,14 @@ type Host interface {
 	Pending(ctx context.Context, messageID string) bool
 	// InCustody reports a custodian's confirmation of a pending message, for display.
 	InCustody(ctx context.Context, messageID, custodian string, expiresAt int64)
+	// Deposited reports that a neighbour is being asked for custody of a message.
+	Deposited(ctx context.Context, messageID, neighbour string)
+	// DepositOrder returns the IDs of the queued messages. Those that were least recently
+	// reported to Deposited for the neighbour come first.
+	DepositOrder(ctx context.Context, neighbour string) []string
+	// OfferBacklog passes the queued messages that [Node.WantsOffer] accepts to [Node.Offer].
+	// It is called after links have come up. Its calls do not overlap.
+	OfferBacklog(ctx context.Context)
 	// Linked reports that a link has come up. It must not block.
 	Linked(aceID string)
 	// Deliver runs the receive pipeline and returns a disposition for each packet.
@@ -110,6 +118,7 @@ type Node struct {
 	cancel                                                 context.CancelFunc
 	tasks                                                  sync.WaitGroup
 	wakeFlusher, wakeCustodian, wakeRecheck, wakeDeliverer signal
+	wakeMeetings                                           signal
 
 	// proofMu lets one proof be parsed at a time, because its tree can take 45
 	// times the memory of its text.
@@ -171,7 +180,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		n.diallers = append(n.diallers, &dialler{address: a, want: want, configured: true, status: Dialling{Addr: a.String(), NextTryAt: n.status.StartedAt}})
 	}
 
-	for _, loop := range []func(context.Context){n.flushLoop, n.custodianLoop, n.deliverLoop, n.recheckLoop} {
+	for _, loop := range []func(context.Context){n.flushLoop, n.custodianLoop, n.deliverLoop, n.recheckLoop, n.meetingLoop} {
 		n.tasks.Go(func() { loop(running) })
 	}
 	for _, listener := range n.listeners {
@@ -194,7 +203,7 @@ func newNode(o Options) (*Node, error) {
 	n := &Node{
 		id: o.Custody.Owner, cfg: o.Config, host: o.Host, urls: o.URLs, onEvent: o.OnEvent, now: o.Now, dial: o.Dial,
 		battery: batteryMonitor{source: o.Config.Battery},
-		room:    make(chan struct{}), wakeDeliverer: newSignal(),
+		room:    make(chan struct{}), wakeDeliverer: newSignal(), wakeMeetings: newSignal(),
 		wakeFlusher: newSignal(), wakeCustodian: newSignal(), wakeRecheck: newSignal(),
 		links: map[string]*link{}, redeliveries: map[redeliveryKey]bool{}, limits: neighbourLimits{},
 		seen: newKeyCache(suppressionTime), handled: newKeyCache(echoTime),

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -18,9 +19,10 @@ const (
 // offer is the latest attempt of one of this device's messages. It is cached so
 // that a neighbour that comes up later gets it without another attempt.
 type offer struct {
-	frame   *frame
-	size    int
-	carried bool // class A
+	frame      *frame
+	size       int
+	carried    bool // class A
+	resealable bool // only its prekey keeps it out of class A
 
 	targets map[string]offerState // by ACE ID; guarded by Node.mu
 }
@@ -42,14 +44,16 @@ func (n *Node) Offer(p *packet.Packet, m custody.Message) {
 	f := packetFrame(p, n.cfg.MaxTTL, n.nowMS())
 	size, key := len(f.encodeDeposit()), f.key()
 	o := &offer{frame: f, size: size, carried: m.Carried(size), targets: map[string]offerState{}}
+	o.resealable = !o.carried && m.RetryCarried(size)
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.withdraw(f.id)
 	total := size + n.offerBytes()
 	for len(n.offers) >= maxOffers || total > maxOfferBytes {
-		total -= n.offers[0].size
-		n.offers = slices.Delete(n.offers, 0, 1)
+		i := max(0, slices.IndexFunc(n.offers, func(o *offer) bool { return !n.hasPriority(o.frame.id) }))
+		total -= n.offers[i].size
+		n.offers = slices.Delete(n.offers, i, i+1)
 	}
 	n.offers = append(n.offers, o)
 	n.status.Own.Offered++
@@ -59,13 +63,20 @@ func (n *Node) Offer(p *packet.Packet, m custody.Message) {
 	n.flush()
 }
 
-// WantsOffer reports whether the node has no packet of a message, and could cache one
-// without evicting another.
+// WantsOffer reports whether the node has a use for a new packet of a message: it has none and
+// could cache one, or only a new one could go into custody.
 func (n *Node) WantsOffer(messageID string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return len(n.offers) < maxOffers && n.offerBytes()+maxFrameBytes <= maxOfferBytes &&
-		!slices.ContainsFunc(n.offers, func(o *offer) bool { return o.frame.id == messageID })
+
+	for _, o := range n.offers {
+		if o.frame.id == messageID {
+			return o.resealable
+		}
+	}
+
+	hasRoom := len(n.offers) < maxOffers && n.offerBytes()+maxFrameBytes <= maxOfferBytes
+	return hasRoom || n.hasPriority(messageID)
 }
 
 // offerBytes requires Node.mu.
@@ -116,6 +127,17 @@ func (n *Node) offerTo(neighbour string) {
 
 // flushOffers reports whether no offer is left waiting. It requires Node.mu.
 func (n *Node) flushOffers(now time.Time) bool {
+	// A meeting may be short, so its deposits get the tokens first.
+	n.flushSelected(now, func(o *offer, l *link) bool { return l.meeting.hasReserved(o.frame.id) })
+
+	return n.flushSelected(now, func(o *offer, l *link) bool {
+		mayBeDeposit := (o.carried || o.resealable) && l.peer != o.frame.recipient
+		return !mayBeDeposit || !l.meeting.planning
+	})
+}
+
+// flushSelected is flushOffers for the selected copies.
+func (n *Node) flushSelected(now time.Time, selected func(*offer, *link) bool) bool {
 	done := true
 	for _, o := range n.offers {
 		for neighbour, state := range o.targets {
@@ -123,7 +145,7 @@ func (n *Node) flushOffers(now time.Time) bool {
 			case state != offerWaiting:
 			case l == nil:
 				delete(o.targets, neighbour)
-			case n.takeSendToken(l, 0, now):
+			case selected(o, l) && n.takeSendToken(l, 0, now):
 				o.targets[neighbour] = offerQueued
 				l.push(&offerCopy{offer: o}, now.Add(maxOverdue))
 			default:
@@ -146,12 +168,14 @@ func (c *offerCopy) prepare(ctx context.Context, n *Node, l *link) []byte {
 		n.Withdraw(f.id)
 		return nil
 	}
-	deposit := c.offer.carried && n.store.Config().Deposit
+
+	deposits := n.store.Config().Deposit
 	n.mu.Lock()
-	c.requested = deposit && l.peer != f.recipient && n.links[f.recipient] == nil &&
-		!n.receipts.InForce(f.id, l.peer, n.nowMS())
+	c.requested = deposits && n.reserveDeposit(c.offer, l)
 	n.mu.Unlock()
+
 	if c.requested {
+		n.host.Deposited(ctx, f.id, l.peer)
 		return f.encodeDeposit()
 	}
 	return f.encode()
@@ -169,7 +193,7 @@ func (c *offerCopy) finish(n *Node, l *link, written bool) {
 	}
 }
 
-// forgetSettled drops the offers and custody receipts of messages that are no
+// forgetSettled drops the offers, reservations and custody receipts of messages that are no
 // longer pending.
 func (n *Node) forgetSettled(ctx context.Context) {
 	n.mu.Lock()
@@ -177,13 +201,20 @@ func (n *Node) forgetSettled(ctx context.Context) {
 	for _, o := range n.offers {
 		ids = append(ids, o.frame.id)
 	}
+	for _, l := range n.links {
+		ids = slices.AppendSeq(ids, maps.Keys(l.meeting.reserved))
+	}
 	n.mu.Unlock()
+
 	slices.Sort(ids)
 	for _, id := range slices.Compact(ids) {
 		if !n.host.Pending(ctx, id) {
 			n.mu.Lock()
 			n.withdraw(id)
 			n.receipts.Forget(id)
+			for _, l := range n.links {
+				delete(l.meeting.reserved, id)
+			}
 			n.mu.Unlock()
 		}
 	}

@@ -24,7 +24,8 @@ func TestNothingFromCustodyIsDroppedWhileTheRecipientHasNoRoom(t *testing.T) {
 		b.options.Custody.Config.MaxEntriesPerDepositor, b.options.Custody.Config.MaxBytesPerDepositor = count, 16<<20
 		w.connect(a, b.start())
 		for range count {
-			a.send(c)
+			a.inject(b, a.frameTo(c).encodeDeposit()) // a node would keep to the default quota
+			pass(time.Second / 4)
 		}
 		pass(time.Minute)
 		want(t, "in custody", b.stored(), count)

@@ -74,10 +74,10 @@ func TestHoldEndsWhileCustodianIsOff(t *testing.T) {
 		pass(4 * time.Second)
 		want(t, "restored", b.start().node.Restored(), custody.Restored{Expired: 1})
 		want(t, "rows", must(custody.Measure(b.options.Custody.Path)).Entries, 0)
-		w.line(a, b, c)
+		w.connect(b, c)
 		pass(2 * sweepInterval)
 		want(t, "arrivals", m.arrivals(), 0)
-		m.attempt()
+		w.connect(a, b) // the hold has ended, so the sender offers the message again
 		pass(time.Second)
 		want(t, "pending", m.pending(), false)
 	})
@@ -207,14 +207,14 @@ func TestFloodEvictsOnlyItsOwn(t *testing.T) {
 		w.connect(a, b)
 		var flood []*message
 		for range 200 {
-			flood = append(flood, a.send(e))
-		}
-		for range 50 {
-			if pass(time.Second); b.stored() > 64 {
+			f := a.frameTo(e) // injected, because a node keeps to the quota
+			flood = append(flood, &message{id: f.id, from: a, to: e})
+			a.inject(b, f.encodeDeposit())
+			if pass(time.Second / 4); b.stored() > 64 {
 				t.Fatalf("%d records of one depositor", b.stored())
 			}
 		}
-		want(t, "dropped for rate", b.node.Status().Governor.PeerRate, 0)
+		pass(abandonTime)
 		want(t, "evicted", b.counters().Evicted, 136)
 		a.stop()
 		w.connect(c, b)

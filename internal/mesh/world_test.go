@@ -110,6 +110,7 @@ type device struct {
 	refreshed int
 	pending   map[string]bool
 	received  map[string]int // by message ID, without receipts
+	backlog   []*message     // offered when a link comes up; least recently deposited first
 	events    []Event
 	running   *Node
 }

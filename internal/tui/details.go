@@ -77,7 +77,7 @@ func timelineDoc(events []core.TraceEvent, now time.Time) *draw.Doc {
 // describeCustodian has no tick, because a confirmation settles nothing (custody#invariants).
 func describeCustodian(c core.Custodian, now time.Time) string {
 	name := mailbox.Peer{ID: c.ACEID, Petname: c.Name}.Name()
-	return "· " + name + " confirmed a copy until " + longTime(c.ExpiresAt, now) + "; this is not a delivery"
+	return "· " + name + " accepted a copy until " + longTime(c.ExpiresAt, now) + "; it may be dropped and is not a delivery"
 }
 
 func describeEvent(e core.TraceEvent, now time.Time) (theme.Role, string) {

@@ -251,7 +251,7 @@ func TestCustodianIsNotADelivery(t *testing.T) {
 	check(alice.Endpoint().SetName(w.ctx, carol.ACEID(), "carol"))
 	d := w.openAlice().see("carry this")
 	check(alice.Endpoint().NoteCustodian(w.ctx, out.MessageID, carol.ACEID(), epoch.Unix()+3600))
-	d.see("carol confirmed a copy until 15:02:00").lacks("✓").press("4").see("timeline", "carol confirmed a copy")
+	d.see("carol accepted a copy until 15:02:00").lacks("✓").press("4").see("timeline", "carol accepted a copy")
 }
 
 func TestOutageShowsWhileFollowing(t *testing.T) {

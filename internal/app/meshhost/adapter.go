@@ -36,6 +36,8 @@ type adapter struct {
 	lifetime     context.Context // cancelled receiptGrace later
 	stopLifetime context.CancelFunc
 
+	nextBacklog time.Time // used only by OfferBacklog
+
 	mu       sync.Mutex
 	inFlight sync.WaitGroup
 	batches  []*context.CancelFunc // oldest first

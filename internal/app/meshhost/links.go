@@ -10,7 +10,6 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/packet"
-	"github.com/ace-toolkit/ace/internal/mesh"
 	"github.com/ace-toolkit/ace/internal/mesh/custody"
 	"github.com/ace-toolkit/ace/internal/mesh/meshctl"
 )
@@ -111,6 +110,8 @@ func (h *Host) offer(ctx context.Context, u delivery.Unposted) (note string) {
 		}
 	case err != nil:
 		h.owner.Process.Warn("could not pass the packet to the mesh: %v", err)
+	case !u.Receipt && m.IsFile():
+		return "a file needs a direct link to its recipient or a relay; mesh neighbours neither forward nor store its content"
 	case !u.Receipt:
 		return "no relay has accepted the message, so it is offered to your mesh neighbours" + custodyCaveat(*m, len(u.Packet.Raw()))
 	}
@@ -129,42 +130,13 @@ func custodyFacts(u delivery.Unposted) *custody.Message {
 	}
 }
 
-// offerQueued gives a node the queued messages for neighbours to forward: those attempted
-// before it started, and those that needed a descriptor which a new link has brought. It
-// does so after each signal on linkUp, at most once a second, until ctx is cancelled.
-func (h *Host) offerQueued(ctx context.Context, node *mesh.Node, linkUp <-chan struct{}) {
-	for {
-		select {
-		case <-linkUp:
-		case <-ctx.Done():
-			return
-		}
-		err := h.use(func(e *core.Endpoint) error {
-			wanted := func(id string) bool { // those to a neighbour are sent by adapter.resume
-				if !node.WantsOffer(id) {
-					return false
-				}
-				out, err := e.ViewOutgoing(ctx, id)
-				return err == nil && node.Neighbour(out.To) == nil
-			}
-			return e.OfferQueued(ctx, wanted, func(u delivery.Unposted) { node.Offer(u.Packet, *custodyFacts(u)) })
-		})
-		if err != nil && ctx.Err() == nil {
-			h.owner.Process.Warn("could not offer the queued messages to the mesh; they wait for their next attempt: %v", err)
-		}
-		pause(ctx)
-	}
-}
-
 // custodyCaveat warns a sender who might leave too early that no neighbour will store
 // an attempt (custody#the-classes).
 func custodyCaveat(m custody.Message, size int) string {
-	retry := m
-	retry.PublishedPrekey = true
 	switch {
 	case m.Carried(size):
 		return ""
-	case retry.Carried(size):
+	case m.RetryCarried(size):
 		return "; only the next attempt can go into custody, so keep the node running"
 	}
 	return "; they can forward it but cannot take it into custody"

@@ -178,7 +178,7 @@ func (r *Runner) open(ctx context.Context, c config.Mesh) error {
 	if err != nil {
 		return err
 	}
-	events, linkUp := make(chan mesh.Event, eventBuffer), make(chan struct{}, 1)
+	events := make(chan mesh.Event, eventBuffer)
 	host := newAdapter(r.host, r.on.Received)
 	node, err := mesh.Start(ctx, mesh.Options{
 		Config: c.Links, Custody: o.Dir.CustodyOptions(keys, c.Custody), Host: host, URLs: o.URLs(), Now: o.Process.Now,
@@ -186,12 +186,6 @@ func (r *Runner) open(ctx context.Context, c config.Mesh) error {
 			select {
 			case events <- e:
 			default:
-			}
-			if e.Kind == mesh.EventLinkUp {
-				select {
-				case linkUp <- struct{}{}:
-				default:
-				}
 			}
 		},
 	})
@@ -214,10 +208,7 @@ func (r *Runner) open(ctx context.Context, c config.Mesh) error {
 	var running sync.WaitGroup
 	running.Go(func() { r.host.recheckOnChange(watching, node) })
 	running.Go(func() { r.report(watching, events) })
-	offering, stopOffering := context.WithCancel(watching)
-	running.Go(func() { r.host.offerQueued(offering, node, linkUp) })
 	r.stop = func() {
-		stopOffering()
 		host.drain()
 		stopControl()
 		r.host.node.Store(nil)

@@ -17,5 +17,5 @@ func NewCustodianResult(c core.Custodian) CustodianResult {
 
 // Text describes the confirmation.
 func (r CustodianResult) Text(p *Page) string {
-	return p.Peer(r.Peer, r.PeerName) + " confirmed a copy, which is not a delivery; expiry " + p.At(r.ExpiresAt)
+	return p.Peer(r.Peer, r.PeerName) + " accepted a copy, which may be dropped and is not a delivery; expiry " + p.At(r.ExpiresAt)
 }

@@ -143,7 +143,7 @@ func (e meshEvent) describe(p *view.Page) string {
 	case mesh.EventExpired:
 		return fmt.Sprintf("custody: %s expired", message)
 	case mesh.EventReceipt:
-		return fmt.Sprintf("custody receipt: %s stores %s; its copy expires %s", p.Peer(e.Peer, nil), message, p.At(e.ExpiresAt))
+		return fmt.Sprintf("custody receipt: %s accepted a copy of %s, which may be dropped; it expires %s", p.Peer(e.Peer, nil), message, p.At(e.ExpiresAt))
 	}
 	return e.Kind + ": " + e.Reason
 }

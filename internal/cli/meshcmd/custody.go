@@ -57,6 +57,8 @@ type custodyResult struct {
 	Held           usageResult       `json:"held"`
 	Restore        *custody.Restored `json:"restore"`
 	Counters       *custody.Counters `json:"counters"`
+	Neighbours     int               `json:"neighbours"` // with two or more, packets are forwarded instead of stored
+	Forwarded      int64             `json:"forwarded"`  // packets since the node started
 }
 
 type usageResult struct {
@@ -75,6 +77,8 @@ func newCustodyResult(state custodian.State) custodyResult {
 	}
 	if node := state.Node; node != nil {
 		r.Running, r.Held.Depositors, r.Restore, r.Counters = true, &node.Usage.Depositors, &node.Restored, &node.Counters
+		r.Neighbours = len(node.Peers.Peers)
+		r.Forwarded = node.Status.Governor.Forwarded
 	}
 	return r
 }
@@ -97,6 +101,14 @@ func (r custodyResult) Render(p *view.Page) {
 	p.Row("custody receipts", fmt.Sprintf("%d issued, dropped %s", c.ReceiptsSent, tally(c.ReceiptsDropped)))
 	if c.StoreErrors > 0 {
 		p.Row("storage errors", p.Number(c.StoreErrors))
+	}
+
+	if r.Enabled && r.Forwarded > 0 {
+		p.Row("forwarded", view.Count(r.Forwarded, "packet")+"; a forwarded packet is not stored")
+	}
+	if r.Enabled && r.Neighbours > 1 {
+		p.Row("note", fmt.Sprintf("%d neighbours are linked, so new packets are forwarded instead of stored, "+
+			"even to a neighbour that cannot reach the recipient; see ace mesh peers", r.Neighbours))
 	}
 }
 

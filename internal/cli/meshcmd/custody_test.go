@@ -92,6 +92,39 @@ func TestErase(t *testing.T) {
 	})
 }
 
+func TestEraseOneRecord(t *testing.T) {
+	withAndWithoutNode(t, func(d *device, records []string) {
+		d.Says(2, "empty", "custody", "erase", " ", "--yes", "--confirm", "default")
+		d.Says(2, "no record", "custody", "erase", strings.Repeat("0", 32), "--yes")
+		d.Says(2, "cannot be combined", "custody", "erase", records[1], "--all")
+		d.Says(4, "Erase 1 packet", "custody", "erase", records[1])
+		d.Says(0, "would erase 1 packet", "custody", "erase", records[1], "--dry-run")
+
+		d.Says(0, "erased 1 packet", "custody", "erase", strings.ToUpper(records[1][:8]), "--yes")
+		d.has("custody list", `[.records[].record] == ["`+records[0]+`","`+records[2]+`"]`)
+	})
+}
+
+func TestOutputSaysWhyNothingIsStored(t *testing.T) {
+	testsize.Long(t)
+	t.Parallel()
+	n := newNetwork(t)
+	alice, carol, bob, other := n.device(), n.custodian(), n.device(), n.device()
+	alice.befriend(carol, bob)
+	n.relay.stop()
+	carol.serve()
+	alice.serve(carol.address)
+	other.serve(carol.address)
+	carol.linked(2)
+	alice.linked(1)
+
+	alice.send(bob, "to a dead end")
+	carol.until("custody status", ".forwarded > 0 and .held.entries == 0")
+	carol.Says(0, "2 neighbours are linked, so new packets are forwarded", "custody", "status")
+
+	alice.Says(0, "a file needs a direct link", "send", bob.id, "--file", alice.Write("report.txt", "the report"))
+}
+
 func TestBlockErasesTheDepositorsPackets(t *testing.T) {
 	testsize.Long(t)
 	withAndWithoutNode(t, func(d *device, records []string) {

@@ -20,21 +20,26 @@ import (
 type eraseOptions struct {
 	all, expired, dryRun bool
 	depositor, confirm   string
+	record               string // an ID or a prefix of one
 }
 
 func newEraseCmd(a *command.Invocation) *cobra.Command {
 	var o eraseOptions
 	c := &cobra.Command{
-		Use:   "erase [--all | --depositor PEER | --expired] [--dry-run]",
+		Use:   "erase [RECORD | --all | --depositor PEER | --expired] [--dry-run]",
 		Short: "Erase packets in custody",
 		Long: `Erase packets in custody. No message is lost: senders retry until the recipient
 confirms. Custody stays enabled.
+
+RECORD selects one packet. It is an ID from ace custody list, or a unique prefix
+of at least 6 characters.
 
 --all is the default. It overwrites and removes the store's files, resets the
 counters and needs no passphrase. Confirm it by typing the identity's name; a
 script passes --yes --confirm NAME. If a running node does not respond within
 5 seconds, the files are still erased and the exit status is 31.`,
 		Example: `  ace custody erase
+  ace custody erase 9f0c2b7d
   ace custody erase --all --yes --confirm default
   ace custody erase --depositor alice --dry-run`,
 		Annotations: map[string]string{command.ToleratesConfig: "yes"},
@@ -46,17 +51,26 @@ script passes --yes --confirm NAME. If a running node does not respond within
 	f.StringVar(&o.confirm, "confirm", "", "with --yes: the identity's `NAME`")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be erased and change nothing")
 	a.CompleteOption(c, "depositor", command.PeerValues)
-	return a.Leaf(c, 0, 0, []any{erasedResult{}}, func(ctx context.Context, _ []string) error {
+	return a.Leaf(c, 0, 1, []any{erasedResult{}}, func(ctx context.Context, args []string) error {
+		single := len(args) == 1
+		if single {
+			o.record = userinput.Trim(args[0])
+		}
+
 		one := f.Changed("depositor") || o.depositor != ""
 		switch {
 		case one && userinput.Trim(o.depositor) == "": // an unset shell variable must not erase everything
 			return apperr.Usagef("--depositor is empty; give a petname or an ACE ID")
+		case single && o.record == "":
+			return apperr.Usagef("RECORD is empty; give an ID from ace custody list")
+		case single && (o.all || one || o.expired):
+			return apperr.Usagef("RECORD cannot be combined with --all, --depositor or --expired")
 		case o.all && (one || o.expired) || one && o.expired:
 			return apperr.Usagef("use only one of --all, --depositor and --expired")
 		case o.expired && len(a.ConfFaults) > 0: // the hold is unknown
 			return a.ConfFaults[0]
 		}
-		o.all = !one && !o.expired
+		o.all = !single && !one && !o.expired
 		return runErase(ctx, a, o)
 	})
 }
@@ -99,6 +113,15 @@ func planErase(ctx context.Context, c custodian.Custody, id *app.Identity, o era
 		plan.Entries, plan.Bytes = usage.Entries, usage.Bytes
 		return sel, plan, err
 	}
+
+	if o.record != "" {
+		record, _, err := c.Show(ctx, o.record)
+		if err != nil {
+			return sel, plan, err
+		}
+		sel.Record = record.ID
+	}
+
 	sel.Expired = o.expired
 	records, err := c.List(ctx, sel)
 	if err == nil {

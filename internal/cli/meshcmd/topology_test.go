@@ -202,7 +202,7 @@ func TestMessagePassesThroughCustodian(t *testing.T) {
 	for _, command := range []string{"outbox show", "trace"} {
 		args := append(strings.Fields(command), message)
 		clitest.ValidateLines(t, alice.Stage, "ace "+command, alice.Must(append(args, "--json")...))
-		if out := alice.Must(args...); !strings.Contains(out, "confirmed a copy") {
+		if out := alice.Must(args...); !strings.Contains(out, "accepted a copy") {
 			t.Errorf("ace %s does not show the custodian:\n%s", command, out)
 		}
 	}

@@ -38,10 +38,20 @@ func (m Message) Carried(frameBytes int) bool {
 	// endpoint has installed.
 	official := strings.HasPrefix(m.Type, "ace:commerce:") ||
 		slices.Contains([]string{"ace:delegation:1", "ace:contact:1", "ace:receipt:1"}, m.Type)
-	return m.Type != "" && !official && !m.Governed && m.PublishedPrekey &&
+	return m.Type != "" && !official && !m.IsFile() && !m.Governed && m.PublishedPrekey &&
 		m.BodyBytes <= MaxBodyBytes && frameBytes <= MaxFrameBytes &&
 		m.DescriptorAge <= maxDescriptorAgeSeconds
 }
+
+// RetryCarried is [Message.Carried] for a retry, which uses the published prekey.
+func (m Message) RetryCarried(frameBytes int) bool {
+	m.PublishedPrekey = true
+	return m.Carried(frameBytes)
+}
+
+// IsFile reports whether the message belongs to a file. The content is never stored
+// (custody#the-classes), so a copy of the message alone would deliver nothing.
+func (m Message) IsFile() bool { return strings.HasPrefix(m.Type, "ace-toolkit:file:") }
 
 // maxCustodians bounds the custody receipts remembered for one message.
 const maxCustodians = 64

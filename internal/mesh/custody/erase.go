@@ -13,6 +13,8 @@ import (
 type Selection struct {
 	Depositor string // only this depositor's records
 	Expired   bool   // only records whose hold has ended
+	// Record selects only the record with this full ID. An older node refuses the member.
+	Record string `json:",omitempty"`
 }
 
 // Erased is the result of an erase.
@@ -33,7 +35,10 @@ func (s *Store) Select(sel Selection, nowMS int64) []Record {
 
 func (s *Store) selected(sel Selection, nowMS int64) []*Record {
 	return slices.DeleteFunc(slices.Clone(s.records), func(r *Record) bool {
-		return sel.Depositor != "" && r.Depositor != sel.Depositor || sel.Expired && !r.Expired(s.cfg.HoldMS, nowMS)
+		otherRecord := sel.Record != "" && r.ID != sel.Record
+		otherDepositor := sel.Depositor != "" && r.Depositor != sel.Depositor
+		stillHeld := sel.Expired && !r.Expired(s.cfg.HoldMS, nowMS)
+		return otherRecord || otherDepositor || stillHeld
 	})
 }
 
