@@ -86,8 +86,8 @@ type Node struct {
 	lifetime   atomic.Int64 // see SetLifetime
 	resumed    atomic.Int64 // see Resumed
 
-	postLifetime atomic.Int64 // see SetPostLifetime
-	sendingReceipts atomic.Bool // SendPendingReceipts is running
+	postLifetime    atomic.Int64 // see SetPostLifetime
+	sendingReceipts atomic.Bool  // SendPendingReceipts is running
 
 	rechecks     peers.LookupTimes // of withYoungPrekey
 	resendChecks peers.LookupTimes // of Resend
