@@ -110,9 +110,7 @@ func (h *Host) offer(ctx context.Context, u delivery.Unposted) (note string) {
 		}
 	case err != nil:
 		h.owner.Process.Warn("could not pass the packet to the mesh: %v", err)
-	case !u.Receipt && m.IsFile():
-		return "a file needs a direct link to its recipient or a relay; mesh neighbours neither forward nor store its content"
-	case !u.Receipt:
+	case !u.Receipt && !m.IsFile(): // the sending command says what a file needs
 		return "no relay has accepted the message, so it is offered to your mesh neighbours" + custodyCaveat(*m, len(u.Packet.Raw()))
 	}
 	return ""

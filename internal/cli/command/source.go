@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/core/ownerfile"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/apperr"
@@ -128,4 +129,18 @@ func (p *Progress) Transfer() func(done, total int64) {
 // SayUnsent tells the user that part of a file has not left this machine.
 func (a *Invocation) SayUnsent() {
 	a.Say("part of a file is still queued here, and the rest needs a running ace: ace listen, ace tui, ace pull or ace wait receipt ID sends it; see ace file list")
+	if a.usesMesh() {
+		a.Say("a file needs a direct link to its recipient or a relay; other neighbours neither forward nor store its content")
+	}
+}
+
+// usesMesh reports whether the current identity's mesh is configured or running.
+func (a *Invocation) usesMesh() bool {
+	id, err := a.CurrentIdentity()
+	if err != nil {
+		return false
+	}
+
+	_, running, _ := ownerfile.Held(id.Mesh().LockPath())
+	return running || a.App.Config().MeshOf(id.Name).On()
 }
