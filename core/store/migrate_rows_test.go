@@ -202,3 +202,18 @@ func TestMigrationLetsQueuedPostsWaitFor90Days(t *testing.T) {
 	script += "INSERT INTO room_copy SELECT message_id, peer, 'r', message_id FROM outbox WHERE message_id <> 'private'"
 	wantRows(t, upgraded(t, 48, script), "SELECT format('%s: %d', message_id, deadline / 86400) FROM outbox ORDER BY seq", want...)
 }
+
+func TestMigrationKeepsWhatADraftAnswers(t *testing.T) {
+	t.Parallel()
+	db := upgraded(t, 54, `
+		INSERT INTO message (message_id, peer, type, thread_id, sealed, sent_at, received_at)
+			SELECT column1, column2, 't', '', x'00', column3, column3 FROM (VALUES
+				('older', 'ann', 1), ('question', 'ann', 2), ('later', 'ann', 9), ('answered', 'bob', 2), ('post', 'eve', 2));
+		UPDATE mail SET peer = 'room/1' WHERE peer = 'eve';
+		INSERT INTO outbox (message_id, peer, state, sealed, type, thread_id, request_id, created_at, next_attempt_at)
+			VALUES ('own', 'bob', 'delivered', x'00', 't', '', '', 3, 0);
+		INSERT INTO draft SELECT column1, '', 5, x'00' FROM (VALUES ('ann'), ('bob'), ('new'), ('room/1'))`)
+
+	wantRows(t, db, "SELECT peer || ':' || answers_id || ':' || answers_peer FROM draft ORDER BY peer",
+		"ann:question:ann", "bob::", "new::", "room/1::")
+}
