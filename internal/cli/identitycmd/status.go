@@ -3,10 +3,12 @@ package identitycmd
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ace-toolkit/ace/core"
+	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/config"
 	"github.com/ace-toolkit/ace/internal/app/custodian"
 	"github.com/ace-toolkit/ace/internal/app/news"
@@ -32,7 +34,8 @@ a pipe and in JSON, it fetches none and says when they were last fetched.
 
 You are reachable if your signing key is valid, the relay confirms your
 registration, and your entry at the relay has not expired. An unreachable
-relay is reported as a warning; the command still succeeds.
+relay is reported as a warning; the command still succeeds. At a terminal, it
+waits about 3 seconds in all for the relays, unless you give --timeout.
 
 If a process is receiving, the result names it and shows its connection to each
 relay. A warning says if it is suspended, blocked on its output or stalled.
@@ -135,6 +138,38 @@ func (r statusResult) Render(p *view.Page) {
 	}
 }
 
+// At a terminal, the relays get what the fetch has left of terminalWait, but at least minRelayWait.
+const (
+	terminalWait = 3 * time.Second
+	minRelayWait = time.Second
+)
+
+// readStatus returns the endpoint's status. If a relay keeps a person waiting, it gives up and
+// returns the offline status with a warning, because that relay may merely be slow.
+func readStatus(ctx context.Context, a *command.Invocation, s *app.Session, offline bool, started time.Time) (st core.Status, gaveUp bool, err error) {
+	asking, cancel := a.Deadline(ctx)
+	defer cancel()
+
+	options := core.StatusOptions{Offline: offline, Contacts: true}
+	personWaits := a.IO.OutTTY && !a.Flags.JSON
+	if offline || !personWaits || a.Flags.TimeoutGiven {
+		st, err = s.Status(asking, options)
+		return st, false, err
+	}
+
+	timer := time.AfterFunc(max(terminalWait-time.Since(started), minRelayWait), cancel)
+	st, err = s.Status(asking, options)
+	if inTime := timer.Stop(); inTime {
+		return st, false, err
+	}
+
+	options.Offline = true
+	st, err = s.Status(ctx, options)
+	st.Warnings = append(st.Warnings, "a relay has not answered yet, so it is unknown whether peers can reach you; "+
+		"to wait longer, run "+s.Command("status --timeout 30s"))
+	return st, true, err
+}
+
 func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	s, err := a.OpenLocal(ctx)
 	if err != nil {
@@ -142,6 +177,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	}
 	defer s.Close()
 
+	started := time.Now()
 	var fetched bool
 	if !offline {
 		var finishFetch func()
@@ -149,10 +185,8 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 		defer finishFetch()
 	}
 
-	asking, cancel := a.Deadline(ctx) // the local checks below have no deadline
-	defer cancel()
 	offline = offline || s.Relay() == ""
-	st, err := s.Status(asking, core.StatusOptions{Offline: offline, Contacts: true})
+	st, gaveUp, err := readStatus(ctx, a, s, offline, started)
 	if err != nil {
 		return err
 	}
@@ -165,11 +199,11 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	}
 
 	fetchedAt, live := s.LastFetched()
-	if live {
+	if live && !gaveUp {
 		fetchedAt = s.Now()
 	}
 	answer.LastFetchedAt = view.TimeOrNull(fetchedAt)
-	answer.current = fetched || live
+	answer.current = fetched || (live && !gaveUp)
 
 	counts, err := s.Mailbox().Counts(ctx)
 	if err != nil {
@@ -197,7 +231,7 @@ func runStatus(ctx context.Context, a *command.Invocation, offline bool) error {
 	}
 	mesh, warnings := custodian.Of(s).Summary(ctx)
 	answer.Mesh, answer.Warnings = mesh, append(answer.Warnings, warnings...)
-	if !offline {
+	if !offline && !gaveUp {
 		answer.Reachable = &st.Reachable
 	}
 	if st.Answered && !st.Unclear {

@@ -74,6 +74,11 @@ func TestAViewSaysThatItCouldNotFetch(t *testing.T) {
 	clitest.Must(t, err)
 	defer silent.Close()
 	s.shows("bob inbox --relay http://"+silent.Addr().String(), "fetching did not finish", "stored")
+
+	status := strings.Join(strings.Fields(s.atTerminal("bob status --relay http://"+silent.Addr().String())), " ")
+	if !strings.Contains(status, "status --timeout 30s") || strings.Contains(status, "reachable no") {
+		t.Errorf("status should stop waiting and leave the reachability open: %s", status)
+	}
 }
 
 func TestReadShowsAConversation(t *testing.T) {
