@@ -99,10 +99,12 @@ func commandLine(cmd *cobra.Command, args []string) string {
 	return line
 }
 
+type commandFlag struct{ command, flag string }
+
 // missingFlagHints says what to do instead of a flag that users expect from a related command.
-var missingFlagHints = map[string]string{
-	"ace ask --type":   "a question is a text; for another type, run ace send PEER --type TYPE --thread THREAD, and then ace wait message --thread THREAD",
-	"ace reply --type": "to answer with another type, run ace send PEER --type TYPE --thread THREAD, with the message's thread or else re:MESSAGE_ID",
+var missingFlagHints = map[commandFlag]string{
+	{"ace ask", "--type"}:   "a question is a text; for another type, run ace send PEER --type TYPE --thread THREAD, and then ace wait message --thread THREAD",
+	{"ace reply", "--type"}: "to answer with another type, run ace send PEER --type TYPE --thread THREAD, with the message's thread or else re:MESSAGE_ID",
 }
 
 // FlagError converts an error of the flag parser to a usage error with a hint.
@@ -118,7 +120,7 @@ func (a *Invocation) FlagError(cmd *cobra.Command, err error) error {
 	typed := a.typedFlag(unknown)
 	name, _, _ := strings.Cut(typed, "=")
 	usage := apperr.Usagef("unknown flag: %s", name)
-	if hint := missingFlagHints[cmd.CommandPath()+" "+name]; hint != "" {
+	if hint := missingFlagHints[commandFlag{cmd.CommandPath(), name}]; hint != "" {
 		return apperr.SetHint(usage, "%s", hint)
 	}
 	if near := nearestFlag(cmd, strings.TrimLeft(name, "-")); near != "" {

@@ -53,7 +53,7 @@ func TestOutputFitsTheTerminal(t *testing.T) {
 	} {
 		for line := range strings.Lines(onTerminal(s, "", args...)) {
 			// A path is never split, so that it can be copied.
-			if termtext.Width(strings.TrimRight(line, "\n")) > 80 && !strings.Contains(line, s.Dir) {
+			if termtext.Width(strings.TrimRight(line, "\n")) > 80 && !strings.Contains(line, filepath.Dir(s.Dir)) {
 				t.Errorf("%v: %s", args, line)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/cli/clitest"
 	"github.com/ace-toolkit/ace/internal/sys/unlock"
+	"github.com/ace-toolkit/ace/internal/testing/testnet"
 	"github.com/ace-toolkit/ace/internal/testing/testsize"
 )
 
@@ -102,7 +103,7 @@ func TestPasteAnInvitation(t *testing.T) {
 func TestFirstRunWithALinkFromAnotherTUI(t *testing.T) {
 	t.Parallel()
 	url, codes := privateRelay(t)
-	anns, bobs := clitest.NewStage(t), clitest.NewStage(t)
+	anns := clitest.NewStage(t)
 	anns.Must("join", "--yes", codes[0])
 	ann := startInPTY(t, environment(anns.Dir), "ace", "tui").resize(280, 40).see("Inbox")
 	ann.press(":pair bob\r").see("Make a link").press("\tAnn\t" + codes[1] + "\x13").see("Your link")
@@ -112,7 +113,8 @@ func TestFirstRunWithALinkFromAnotherTUI(t *testing.T) {
 	}
 	ann.see(link[:len(url)+40])
 
-	bob := startInPTY(t, environment(bobs.Dir), "ace", "tui").resize(200, 40).see("no identity")
+	shortHome := testnet.SocketDir(t) // the dialog would wrap a long path
+	bob := startInPTY(t, environment(shortHome), "ace", "tui").resize(200, 40).see("no identity")
 	bob.press("\r").see("Create your identity").press("\x1b[200~" + link + "\x1b[201~\x13").see("Create the identity?").confirm("Your identity is created")
 	named := regexp.MustCompile(`/\S+\.next-root`).FindAllString(bob.recent()[strings.Index(bob.recent(), "Your identity is created"):], -1)
 	for _, file := range named {
