@@ -11,6 +11,7 @@ import { ace, asAgent, binary, launch, openPhone, start, until } from "./lib.mjs
 const conversations = {
   "two open questions": "asks A, asks B, opens, types, sends B, types, sends A, types, sends",
   "a question in an open conversation": "says A, opens, asks B, sees B, types, sends B",
+  "a question without a question mark": "requests A, opens, types, sends A, types, sends",
   "a selected message": "says A, asks B, opens, selects A, types, sends A",
   "a removed quote": "asks A, says B, opens, types, removes, opens, types, sends, types, sends A",
   "a question while ann types": "says A, opens, types, asks B, sees B, sends",
@@ -107,6 +108,7 @@ async function play(ann, to, script) {
       await (to === "team" ? write(label, "?") : write(label, "", "--thread", `ask:${unique()}`));
       open.add(label);
     },
+    requests: (label) => (to === "team" ? write(label, " @ann") : steps.asks(label)),
     async floods() {
       for (const label of ["X", "Y"]) await write(label, "\nline".repeat(16));
     },

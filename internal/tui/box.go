@@ -9,6 +9,7 @@ import (
 
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
+	"github.com/ace-toolkit/ace/internal/app/reply"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/feature/agents"
 	"github.com/ace-toolkit/ace/internal/text/keymap"
@@ -83,6 +84,7 @@ type page struct {
 	start        mailbox.Position // where the conversation opens
 	divider      mailbox.Position // the first unread message at that time
 	hit          mailbox.Position // the search result
+	member       reply.Member     // the user, in a room
 }
 
 // action is a command that applies to an entry.

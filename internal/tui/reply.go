@@ -23,6 +23,7 @@ func (m *model) screenOf(c conversation) (screen reply.Screen) {
 		return reply.Screen{Visible: []mailbox.Message{c.Last}}
 	}
 
+	screen.Reader = r.page.member
 	first, last := 0, len(r.page.messages)-1
 	if !m.options.Linear {
 		first, last = r.visible()

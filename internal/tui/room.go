@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/internal/app"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/reply"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/view"
 	"github.com/ace-toolkit/ace/internal/feature/room"
@@ -94,6 +95,7 @@ func finishRoomPage(ctx context.Context, s *app.Session, p page, roomID string) 
 		return p, err
 	}
 	p.title = peerTitle(roomPeer(in), "")
+	p.member = reply.Member{Room: in, ACEID: s.ACEID()}
 	if in.State != room.Joined {
 		if !p.newer {
 			p.doc.Gap().Text(theme.Warn, "! You are no longer a member. You keep the posts.")

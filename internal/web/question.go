@@ -40,7 +40,7 @@ func (r *request) toAnswer(k mailbox.Key, t transcript) (mailbox.Message, error)
 		return selected, nil
 	}
 
-	screen := reply.Screen{Selected: selected}
+	screen := reply.Screen{Selected: selected, Reader: t.member}
 	for _, e := range t.entries {
 		if e.event.isEmpty() {
 			screen.Visible = append(screen.Visible, e.message)

@@ -11,6 +11,7 @@ import (
 	"github.com/ace-toolkit/ace/core/wire"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
 	"github.com/ace-toolkit/ace/internal/app/peers"
+	"github.com/ace-toolkit/ace/internal/app/reply"
 	"github.com/ace-toolkit/ace/internal/app/rooms"
 	"github.com/ace-toolkit/ace/internal/app/send"
 	"github.com/ace-toolkit/ace/internal/app/signin"
@@ -28,6 +29,7 @@ type transcript struct {
 	audience     fragment     // who gets a new message
 	obstacle     string       // why a new message would not arrive, or ""
 	absence      string       // the days from which posts may still come, unless an entry names them
+	member       reply.Member // the user, in a room
 	unseenPosts  rooms.Unseen // only on the newest page of a room
 	markSeen     func() error // nil if there is nothing to mark
 }
@@ -83,6 +85,7 @@ func (r *request) readTimeline(in room.Room) (t transcript, err error) {
 	} else if err != nil {
 		return t, err
 	}
+	t.member = reply.Member{Room: in, ACEID: r.s.ACEID()}
 	t.older, t.newer, t.absence = p.Older, p.Newer, service.AbsenceBeside(ctx, in, p.Entries)
 	for _, e := range p.Entries {
 		t.entries = append(t.entries, entry{cursor: string(e.Cursor), message: e.Post, event: r.event(e)})

@@ -9,7 +9,8 @@ import (
 )
 
 // MentionAdvice tells the author of a question for which [WakesNobody] is true what to do.
-const MentionAdvice = "the question mentions no member, so by default it wakes no agent or handler; to wake one, write @NAME, @NAME+AGENT or @all in the text"
+const MentionAdvice = "the question mentions no member, so by default it wakes no agent or handler; to wake one, write @NAME, @NAME+AGENT or @all in the text; " +
+	"people are offered a post to answer only if it mentions them or has a question mark"
 
 // WakesNobody reports whether a question is a post that mentions no other member.
 func WakesNobody(ctx context.Context, s *app.Session, question core.Outgoing) bool {

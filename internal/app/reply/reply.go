@@ -9,6 +9,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
+	"github.com/ace-toolkit/ace/internal/feature/room"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -20,6 +21,13 @@ type Screen struct {
 	Selected mailbox.Message // zero if the user has selected none
 	Visible  []mailbox.Message
 	Below    []mailbox.Message // the messages after Visible, which may have answers
+	Reader   Member            // zero outside a room
+}
+
+// Member is the user as a member of a room.
+type Member struct {
+	Room  room.Room
+	ACEID string
 }
 
 // Target returns the message that a reply answers, or the zero message.
@@ -33,7 +41,7 @@ func (s Screen) Target(now int64) mailbox.Message {
 
 	all := slices.Concat(s.Visible, s.Below)
 	for i, m := range slices.Backward(s.Visible) {
-		if isQuestion(m) && isOpen(m, all[i+1:], now) {
+		if s.isQuestion(m) && isOpen(m, all[i+1:], now) {
 			return m
 		}
 	}
@@ -42,7 +50,7 @@ func (s Screen) Target(now int64) mailbox.Message {
 
 // isQuestion reports whether a peer asks the owner something. A question for a named agent is
 // left to that agent.
-func isQuestion(m mailbox.Message) bool {
+func (s Screen) isQuestion(m mailbox.Message) bool {
 	if m.Outgoing || m.Peer.Own {
 		return false
 	}
@@ -54,6 +62,8 @@ func isQuestion(m mailbox.Message) bool {
 		return false
 	case opensThread && thread.Question:
 		return true
+	case opensThread && m.IsPost() && s.Reader.Room.MentionsInPerson(s.Reader.ACEID, m.Type, m.Body):
+		return true // the wire does not mark a post of ace ask
 	}
 	return m.Type == profile.TextType && hasQuestionMark(m.Text())
 }

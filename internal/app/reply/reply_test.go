@@ -6,6 +6,7 @@ import (
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/profile"
 	"github.com/ace-toolkit/ace/internal/app/mailbox"
+	"github.com/ace-toolkit/ace/internal/feature/room"
 	"github.com/ace-toolkit/ace/internal/proto/threadid"
 )
 
@@ -41,6 +42,23 @@ func TestOpenQuestions(t *testing.T) {
 		target := Screen{Visible: []message{c.first}, Below: []message{c.next}}.Target(c.now)
 		if open := target.MessageID == "q"; open != c.open {
 			t.Errorf("%s: open is %t", name, open)
+		}
+	}
+}
+
+func TestMentionAsksItsMember(t *testing.T) {
+	team := room.Room{ID: "r", Members: []room.Member{{ACEID: "a", Name: "ann"}, {ACEID: "c", Name: "cat"}}}
+	for text, want := range map[string]bool{
+		"@ann name the port":    true,
+		"@all name the port":    true,
+		"@ann+ci name the port": false,
+		"@cat name the port":    false,
+		"name the port":         false,
+	} {
+		post := mailbox.Message{MessageID: "q", Room: mailbox.Room{ID: "r"}, Type: profile.TextType, Body: profile.TextBody(text)}
+		screen := Screen{Visible: []mailbox.Message{post}, Reader: Member{Room: team, ACEID: "a"}}
+		if asks := screen.Target(0).MessageID == "q"; asks != want {
+			t.Errorf("%s: asks is %t", text, asks)
 		}
 	}
 }

@@ -109,6 +109,16 @@ func (r Room) MentionsAnyone(self, messageType string, body wire.Value) bool {
 	return mention.OfOthers(r.view(), self, TextOf(messageType, body))
 }
 
+// MentionsInPerson reports whether a post mentions a member or all members, and not only an agent.
+func (r Room) MentionsInPerson(aceID, messageType string, body wire.Value) bool {
+	for _, m := range mention.Find(r.view(), TextOf(messageType, body)).Found {
+		if m.Includes(aceID) && m.Agent == "" {
+			return true
+		}
+	}
+	return false
+}
+
 // Mentionable is [mention.Candidates].
 func (r Room) Mentionable(self string) []string { return mention.Candidates(r.view(), self) }
 
