@@ -3,6 +3,7 @@ package send
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/ace-toolkit/ace/core"
 	"github.com/ace-toolkit/ace/core/delivery"
@@ -72,14 +73,32 @@ func (s *Sender) transmit(ctx context.Context, items []*groupItem, send fileSend
 			messages, list = append(messages, item), append(list, o)
 		}
 	}
-	s.Endpoint().Transmit(ctx, list, func(i int, o core.Outgoing, err error) {
+
+	finish := func(i int, o core.Outgoing, err error) {
 		var cause string
 		if o.State == core.StateQueued && !s.awaitsAbsentMember(ctx, o) { // the post's result names absent members
 			cause = s.describeFailure(ctx, o, err)
 		}
 		messages[i].Outgoing = o
 		done(messages[i], cause)
+	}
+
+	// A caller that waits fetches the new permit anyway, so only a failure after that is reported.
+	needsPermit := make([]bool, len(messages))
+	s.Endpoint().Transmit(ctx, list, func(i int, o core.Outgoing, err error) {
+		item := messages[i]
+		item.Outgoing = o
+		needsPermit[i] = item.request.isAwaited() && s.wasRefusedForOldPermit(ctx, o)
+		if !needsPermit[i] {
+			finish(i, o, err)
+		}
 	})
+	for i, item := range messages {
+		if needsPermit[i] {
+			finish(i, s.retryWithNewPermit(ctx, item.Outgoing), nil)
+		}
+	}
+
 	forEachRecipient(files, func(peer string, own []*groupItem) {
 		failed := send(s.Endpoint(), ctx, peer)
 		for _, item := range own {
@@ -94,6 +113,28 @@ func (s *Sender) transmit(ctx context.Context, items []*groupItem, send fileSend
 			done(item, cause)
 		}
 	})
+}
+
+func (r *Request) isAwaited() bool { return r.Awaited || r.Question }
+
+// wasRefusedForOldPermit reports whether a message is known to wait for its peer's new permit.
+func (s *Sender) wasRefusedForOldPermit(ctx context.Context, o core.Outgoing) bool {
+	return o.State == core.StateQueued && slices.Equal(s.Cause(ctx, o).Reasons, []access.Reason{access.RenewalDue})
+}
+
+// retryWithNewPermit fetches the peer's permit, sends what that makes due, and returns the
+// message's state afterwards.
+func (s *Sender) retryWithNewPermit(ctx context.Context, o core.Outgoing) core.Outgoing {
+	if permitted := s.FetchPermit(ctx, o.To); !permitted {
+		return o
+	}
+	s.SendWoken(ctx)
+
+	after, err := s.Endpoint().OutboxEntry(context.WithoutCancel(ctx), o.MessageID)
+	if err != nil { // the caller's wait reports a broken store
+		return o
+	}
+	return after
 }
 
 // awaitsAbsentMember reports whether o is the copy of a post for a member who has been reached

@@ -201,7 +201,8 @@ func (s *Sender) splitPosts(ctx context.Context, items []*groupItem) (split []*g
 			}
 		}
 		for _, c := range room.Messages(post.Outgoing) {
-			copies = append(copies, &groupItem{request: Request{To: c.To, QueueOnly: post.request.QueueOnly}, Enqueued: core.Enqueued{Outgoing: c}, attempted: attempted, warned: warned})
+			request := Request{To: c.To, QueueOnly: post.request.QueueOnly, Awaited: post.request.isAwaited()}
+			copies = append(copies, &groupItem{request: request, Enqueued: core.Enqueued{Outgoing: c}, attempted: attempted, warned: warned})
 		}
 		left.Store(int64(len(copies)))
 		split = append(split, copies...)

@@ -27,6 +27,8 @@ type Request struct {
 	Connect bool
 	// QueueOnly skips the first attempt.
 	QueueOnly bool
+	// Awaited means that the caller will wait for the message to arrive. Question implies it.
+	Awaited bool
 	// Expire, if not 0, stops the retries this long after the message is queued.
 	Expire time.Duration
 	// ValidFor, if not 0, sets a deadline that also holds at the recipient.

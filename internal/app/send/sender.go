@@ -30,6 +30,7 @@ type session interface {
 	Endpoint() *core.Endpoint
 	ExplainPolicy(ctx context.Context, err error) error
 	FetchPermit(ctx context.Context, peer string) bool
+	SendWoken(ctx context.Context)
 	FollowConfig(ctx context.Context)
 	Hold() (release func())
 	Identity() *app.Identity

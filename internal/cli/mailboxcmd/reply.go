@@ -96,6 +96,7 @@ func runReply(ctx context.Context, a *command.Invocation, id string, text []stri
 			RequestID: o.requestID,
 			Private:   o.private,
 			ValidFor:  o.validFor,
+			Awaited:   o.wait != "",
 		}
 		queued := func() {
 			if _, isPost := room.ParsePost(m.Type, m.ThreadID); isPost && o.private {

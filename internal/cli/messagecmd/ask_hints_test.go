@@ -71,3 +71,16 @@ func TestOnlyALoopOfOwnAgentsIsReported(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitingSendFetchesANewPermitWithoutAWarning(t *testing.T) {
+	t.Parallel()
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	bob := s.Befriend()
+	s.Must("--as", "bob", "identity", "delegate")
+
+	r := s.Try("send", bob, "hi", "--wait=relayed")
+	if r.Status != apperr.ExitOK || r.Err != "" {
+		t.Errorf("%+v", r)
+	}
+}

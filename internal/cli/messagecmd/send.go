@@ -192,6 +192,7 @@ func (o *sendOptions) request(a *command.Invocation, text []string) (r send.Requ
 	r = send.Request{
 		Type: o.messageType, ThreadID: o.thread, RequestID: o.requestID, Expire: o.expire, ValidFor: o.validFor,
 		ExactBody: o.body != "" || o.bodyFile != "", Connect: o.connect, QueueOnly: o.noAttempt,
+		Awaited: o.wait != "",
 	}
 	if err := r.Complete(id, known); err != nil || len(o.files) > 0 {
 		return r, err
