@@ -75,9 +75,9 @@ func (r ContactResult) Render(p *Page) {
 	switch held := r.HeldPermitExpiresAt; {
 	case r.State != StatePending:
 	case held != nil && *held > p.Now():
-		p.Line("the peer answers at its next ace pull, and you can already write: %s", p.ownCommand("send "+peer+" hello"))
+		p.Line("the peer answers at its next ace pull, and you can already write: %s", p.OwnCommand("send "+peer+" hello"))
 	default:
-		p.Line("the peer has not answered yet; wait for the answer: %s", p.ownCommand("wait contact "+peer))
+		p.Line("the peer has not answered yet; wait for the answer: %s", p.OwnCommand("wait contact "+peer))
 		p.Line("the peer answers with ace pull and ace contact accept")
 	}
 }

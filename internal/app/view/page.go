@@ -41,8 +41,8 @@ type Page struct {
 	titles, quotes map[string]bool
 }
 
-// ownCommand returns a command for the reader to run.
-func (p *Page) ownCommand(args string) string {
+// OwnCommand returns a command for the reader to run.
+func (p *Page) OwnCommand(args string) string {
 	if p.CommandLine == nil {
 		return "ace " + args
 	}

@@ -97,12 +97,14 @@ func runProfileInstall(ctx context.Context, a *command.Invocation, name string, 
 	}
 
 	var result installResult
+	var wasEnabled bool
 	err = a.ChangeSettings(id, func(s *config.Settings) error {
 		known, err := s.Vocabulary()
 		if err != nil {
 			return err
 		}
 
+		wasEnabled = slices.Contains(s.Profiles, m.ID)
 		old, installed := known.Profile(m.ID)
 		result.Replaced = installed && old.Digest != m.Digest
 		if result.Replaced {
@@ -129,6 +131,8 @@ func runProfileInstall(ctx context.Context, a *command.Invocation, name string, 
 	}
 	if result.Replaced {
 		a.Say("replaced the manifest; to announce it, run %s", a.CommandLine(id.Name, "publish"))
+	} else if !wasEnabled {
+		a.Say("to announce the profile to peers, run %s", a.CommandLine(id.Name, "publish"))
 	}
 	return a.Print(result)
 }

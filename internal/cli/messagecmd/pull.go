@@ -118,9 +118,11 @@ func (r pullResult) Render(p *view.Page) {
 	switch {
 	case news != nil:
 	case r.FilePackets > 0:
-		news = []string{view.Count(r.FilePackets, "update") + " about unfinished files; see ace file list"}
+		news = []string{view.Count(r.FilePackets, "update") + " about unfinished files; see " + p.OwnCommand("file list")}
 	case len(r.RoomNotices) > 0, r.Absence != "": // they follow on standard error
 		news = []string{"no new messages"}
+	case r.Rejected+r.Dropped+r.Quarantined+r.Withheld > 0:
+		news = []string{"no new messages in the inbox"}
 	default:
 		news = []string{"nothing new"}
 	}
@@ -129,7 +131,7 @@ func (r pullResult) Render(p *view.Page) {
 		p.Line("%s", c.News(p))
 	}
 	if r.ContactRequests > 0 {
-		p.Line("see who is asking: ace contact requests")
+		p.Line("see who is asking: %s", p.OwnCommand("contact requests"))
 	}
 	if r.AskedAgain > 0 && r.OtherInstallation {
 		p.Line("this machine does not have the key to open %s; the senders were told", view.Count(r.AskedAgain, "message"))
@@ -141,10 +143,10 @@ func (r pullResult) Render(p *view.Page) {
 		p.Line("%s not accepted: %d rejected, %d dropped, %d quarantined", view.Count(refused, p.Label("packet", "message")), rejected, r.Dropped, r.Quarantined)
 	}
 	if r.ReceiptsGivenUp > 0 {
-		p.Line("%s did not reach the sender's relay: ace quarantine list", view.Count(r.ReceiptsGivenUp, "receipt"))
+		p.Line("%s did not reach the sender's relay: %s", view.Count(r.ReceiptsGivenUp, "receipt"), p.OwnCommand("quarantine list"))
 	}
 	if r.Withheld > 0 {
-		p.Line("%s quarantined by your policy: ace quarantine list", view.Count(r.Withheld, "message"))
+		p.Line("%s quarantined by your policy: %s", view.Count(r.Withheld, "message"), p.OwnCommand("quarantine list"))
 	}
 	if r.Relayed > 0 {
 		p.Line("%s relayed", view.Count(r.Relayed, "queued message"))

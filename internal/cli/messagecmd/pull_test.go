@@ -14,8 +14,9 @@ import (
 func TestPullCountsUnsentReceiptsSeparately(t *testing.T) {
 	t.Parallel()
 	for want, r := range map[string]pullResult{
-		"nothing new\n30 receipts did not reach the sender's relay: ace quarantine list\n":                                                             {ReceiptsGivenUp: 30},
-		"nothing new\n2 packets not accepted: 0 rejected, 0 dropped, 2 quarantined\n1 receipt did not reach the sender's relay: ace quarantine list\n": {Quarantined: 2, ReceiptsGivenUp: 1},
+		"nothing new\n30 receipts did not reach the sender's relay: ace quarantine list\n":                                                                              {ReceiptsGivenUp: 30},
+		"no new messages in the inbox\n1 packet not accepted: 1 rejected, 0 dropped, 0 quarantined\n":                                                                   {Rejected: 1},
+		"no new messages in the inbox\n2 packets not accepted: 0 rejected, 0 dropped, 2 quarantined\n1 receipt did not reach the sender's relay: ace quarantine list\n": {Quarantined: 2, ReceiptsGivenUp: 1},
 	} {
 		var b strings.Builder
 		r.Render(&view.Page{W: &b})

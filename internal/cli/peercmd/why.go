@@ -191,7 +191,7 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	if w.At != nil {
 		at = p.At(*w.At)
 	}
-	run := func(command string) string { return "ace " + command + " " + r.argument(p) }
+	run := func(command string) string { return p.OwnCommand(command + " " + r.argument(p)) }
 	switch core.ReasonCode(w.Code) {
 	case core.WhyBlocked:
 		return fmt.Sprintf("You have blocked %s, so its messages and receipts are dropped.", peer)
@@ -209,9 +209,9 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	case core.WhyDescriptorDue:
 		return fmt.Sprintf("%s may still encrypt to a key that you have lost, so you could not decrypt its receipts. It gets your new key before your next message. To send it now: %s", peer, run("permit renew"))
 	case core.WhyMoveUntold:
-		return fmt.Sprintf("%s has not been told that your relays have changed, so it still sends to the old ones. Tell it: ace maintain", peer)
+		return fmt.Sprintf("%s has not been told that your relays have changed, so it still sends to the old ones. Tell it: %s", peer, p.OwnCommand("maintain"))
 	case core.WhyRelayState:
-		return relaySentence(peer, way, termtext.Line(view.OrDash(w.Untrusted.Relay)), detail)
+		return relaySentence(p, peer, way, termtext.Line(view.OrDash(w.Untrusted.Relay)), detail)
 	case core.WhyPermitHeld:
 		return fmt.Sprintf("You hold a permit from %s that expires %s.", peer, at)
 	case core.WhyReceiptsDropped:
@@ -240,7 +240,7 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	case core.WhyCardUnknown:
 		return fmt.Sprintf("No card is known for %s, and a peer without a card accepts no contact requests.", peer)
 	case core.WhyMessagesWaiting:
-		return fmt.Sprintf("You have %s for %s: ace outbox list", view.Count(*w.Count, "unfinished message"), peer)
+		return fmt.Sprintf("You have %s for %s: %s", view.Count(*w.Count, "unfinished message"), peer, p.OwnCommand("outbox list"))
 	case core.WhyAttemptFailed:
 		return "An attempt to deliver has failed."
 	case core.WhyPermitNewer:
@@ -250,7 +250,7 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	case core.WhyThreadBusy:
 		return fmt.Sprintf("The thread %s is busy until the receipt for your message arrives. Until then, neither side can add a message.", termtext.Line(view.OrDash(w.Untrusted.ThreadID)))
 	case core.WhyBlockUnconfirmed:
-		return fmt.Sprintf("The relay has not confirmed your last block or unblock of %s. Retry it: ace maintain", peer)
+		return fmt.Sprintf("The relay has not confirmed your last block or unblock of %s. Retry it: %s", peer, p.OwnCommand("maintain"))
 	case core.WhyBlockSuperseded:
 		return fmt.Sprintf("The relay has a newer block setting for %s than this machine. Block or unblock the peer again to replace it.", peer)
 	case core.WhyPermitIssued:
@@ -264,14 +264,14 @@ func (r whyResult) sentence(p *view.Page, peer string, way policy.Direction, w w
 	case core.WhyOpenToRequests:
 		return fmt.Sprintf("%s is a stranger and can only request contact.", peer)
 	case core.WhyPolicyAsks:
-		return fmt.Sprintf("Rule %d of your policy holds outgoing %s until you approve it. See what is waiting: ace outbox list", *w.Rule, w.types())
+		return fmt.Sprintf("Rule %d of your policy holds outgoing %s until you approve it. See what is waiting: %s", *w.Rule, w.types(), p.OwnCommand("outbox list"))
 	case core.WhyPolicyDenies:
 		if way == policy.Out {
 			return fmt.Sprintf("Rule %d of your policy denies %s, so you cannot send it.", *w.Rule, w.types())
 		}
 		return fmt.Sprintf("Rule %d of your policy denies %s, so it is quarantined on arrival.", *w.Rule, w.types())
 	case core.WhyPolicyUnclear:
-		return "A rule of your policy names an unknown peer, so sending and receiving are paused. Find the rule: ace doctor"
+		return "A rule of your policy names an unknown peer, so sending and receiving are paused. Find the rule: " + p.OwnCommand("doctor")
 	case core.WhyClosedToStrangers:
 		return fmt.Sprintf("%s is a stranger, and you are closed to strangers.", peer)
 	}
@@ -307,7 +307,7 @@ func resolveOnePeer(s *peers.Service, ctx context.Context, typed string) (string
 }
 
 // relaySentence describes one of the several relays of the side that receives.
-func relaySentence(peer string, way policy.Direction, relay, state string) string {
+func relaySentence(p *view.Page, peer string, way policy.Direction, relay, state string) string {
 	subject := "Your relay " + relay
 	if way == policy.Out {
 		subject = fmt.Sprintf("The relay %s of %s", relay, peer)
@@ -323,7 +323,7 @@ func relaySentence(peer string, way policy.Direction, relay, state string) strin
 		}
 		return subject + " refuses your requests."
 	case core.RelayBehind:
-		return subject + " lacks your newest keys or blocks. Send them: ace maintain"
+		return subject + " lacks your newest keys or blocks. Send them: " + p.OwnCommand("maintain")
 	}
 	return subject + " was not checked."
 }

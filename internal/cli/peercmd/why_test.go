@@ -44,3 +44,12 @@ func TestWhyOfADenial(t *testing.T) {
 		s.Says(apperr.ExitOK, want, "why", bob)
 	}
 }
+
+func TestWhyNamesTheIdentityInItsHints(t *testing.T) {
+	clitest.SkipUnderRace(t)
+	s := clitest.BesideRelay(t)
+	s.Befriend()
+	peer := s.Must("identity", "show", "--jq", ".ace_id")
+	s.Must("--as", "bob", "send", peer, "hi")
+	s.Says(apperr.ExitOK, "ace --as bob outbox list", "--as", "bob", "why", peer)
+}
