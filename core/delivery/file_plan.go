@@ -37,6 +37,8 @@ type plannedFlight struct {
 	file *store.File
 	done bool
 	err  error
+
+	failed *attempt // nil unless the packet was posted and not accepted
 }
 
 // planner fills a [filePlan] in one transaction.

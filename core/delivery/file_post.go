@@ -54,6 +54,14 @@ func (s *FileSender) post(ctx context.Context, flights []plannedFlight, now int6
 	start := time.Now()
 	s.postConcurrently(ctx, flights, now)
 
+	var refused []*attempt
+	for _, flight := range flights {
+		if flight.failed != nil {
+			refused = append(refused, flight.failed)
+		}
+	}
+	s.n.noteFailures(ctx, refused)
+
 	// A result that a power failure undoes only repeats a part.
 	var failure error
 	unconfirmedBefore := s.unconfirmed
@@ -153,14 +161,17 @@ func (s *FileSender) postGroup(ctx context.Context, group []plannedFlight, now i
 	for i, result := range results {
 		flights[i].setResult(result)
 	}
-	return !slices.ContainsFunc(results, func(r *route.Parcel) bool { return r.Err != nil })
+	return !slices.ContainsFunc(results, func(a *attempt) bool { return a.Err != nil })
 }
 
 // setResult copies the result of posting f. A relay's refusal of the size takes precedence.
-func (f *plannedFlight) setResult(result *route.Parcel) {
+func (f *plannedFlight) setResult(result *attempt) {
 	f.done = result.Done
 	f.err = result.Err
 	f.Relay = result.Relay
+	if result.Err != nil {
+		f.failed = result
+	}
 
 	for _, failure := range result.Failures {
 		if isTooLarge(failure.Err) {
@@ -218,7 +229,7 @@ func (s *FileSender) record(tx *store.Tx, flights []plannedFlight, now int64) (f
 		case flight.err != nil:
 			cause := s.classify(&fileRoute, flight, now)
 			failure = cmp.Or(failure, cause)
-			err = noteFileFailure(tx, flight)
+			err = noteFileFailure(tx, flight, now)
 		default:
 			anyAccepted = true
 			s.unconfirmed += flight.Bytes
@@ -287,7 +298,8 @@ func (s *FileSender) classify(r *store.FileRoute, f plannedFlight, now int64) er
 }
 
 // noteFileFailure makes a failed flight unsent, and shows its error in the file's outbox entry.
-func noteFileFailure(tx *store.Tx, flight plannedFlight) error {
+// The history gets an attempt that does not count, from which the cause is explained.
+func noteFileFailure(tx *store.Tx, flight plannedFlight, now int64) error {
 	if err := tx.DeleteFlight(flight.MessageID); err != nil {
 		return err
 	}
@@ -303,5 +315,13 @@ func noteFileFailure(tx *store.Tx, flight plannedFlight) error {
 	}
 
 	entry.LastError = string(code)
+
+	failed := cmp.Or(flight.failed, &attempt{now: now})
+	failed.number = entry.Attempts + 1
+	unscheduled := entry
+	unscheduled.NextAttemptAt = 0 // the entry's schedule does not apply to parts
+	if err := failed.addToHistory(tx, unscheduled); err != nil {
+		return err
+	}
 	return tx.SaveOutbox(entry)
 }

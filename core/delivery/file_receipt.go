@@ -153,6 +153,8 @@ func (in *incoming) noteProgress(tx *store.Tx, f store.File, apply func(*store.F
 	contentIsFlowing := f.State == store.FileOpen || f.Way == transfer.ByUpload
 	if entry.Attempts > 0 && contentIsFlowing {
 		entry.NextAttemptAt = in.now + firstDelay
+	}
+	if contentIsFlowing {
 		entry.LastError = ""
 	}
 

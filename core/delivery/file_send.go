@@ -390,7 +390,7 @@ func (o *outgoingFiles) sendCancellations(ctx context.Context, files []store.Fil
 }
 
 // postCancellations posts one cancellation for each file. All files have the same recipient.
-func (o *outgoingFiles) postCancellations(ctx context.Context, files []store.File, now int64) ([]*route.Parcel, error) {
+func (o *outgoingFiles) postCancellations(ctx context.Context, files []store.File, now int64) ([]*attempt, error) {
 	packets := make([]unqueued, len(files))
 	for i, f := range files {
 		content, err := o.fileContent(filepart.CancelType, filepart.CancelBody(f.MessageID))

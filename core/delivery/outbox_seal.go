@@ -88,11 +88,11 @@ type unqueued struct {
 }
 
 // postUnqueued seals and posts packets like the first attempts of messages
-// (06#outbox-sender steps 1 to 3), in order and until one fails. It returns one parcel per
+// (06#outbox-sender steps 1 to 3), in order and until one fails. It returns one attempt per
 // packet, or an error if none was posted.
 func (n *Node) postUnqueued(
 	ctx context.Context, to string, link route.LinkRule, now int64, packets ...unqueued,
-) ([]*route.Parcel, error) {
+) ([]*attempt, error) {
 	template := attempt{entry: store.OutboxEntry{Peer: to}, number: 1, now: now}
 	if err := n.prepare(ctx, &template, n.findDescriptor); err != nil {
 		return nil, err
@@ -116,7 +116,7 @@ func (n *Node) postUnqueued(
 	}
 
 	n.router.Post(ctx, route.Route{Relays: template.peer.Agent.Relays, Link: link}, parcels...)
-	return parcels, nil
+	return attempts, nil
 }
 
 // coreContent returns the content of a core profile packet.

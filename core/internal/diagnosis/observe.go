@@ -8,6 +8,7 @@ import (
 	"github.com/ace-toolkit/ace/core/delivery"
 	"github.com/ace-toolkit/ace/core/descriptor"
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 	"github.com/ace-toolkit/ace/internal/proto/access"
 )
@@ -166,7 +167,9 @@ func (o Observer) collect(peer string, entry store.OutboxEntry, stage access.Sta
 	e.facts = decision.Facts
 	e.name = cmp.Or(name, peer)
 	e.OwnEntryMissing = missingAt != 0
-	e.Neighbours = o.Neighbours
+	if entry.Type != file.ID { // neighbours do not forward the content of a file
+		e.Neighbours = o.Neighbours
+	}
 
 	switch {
 	case entry.RemoteCode == string(fault.UnsupportedSchema):
