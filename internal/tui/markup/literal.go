@@ -36,6 +36,9 @@ func isMarkdown(root ast.Node) (found bool) {
 	return found
 }
 
+// isScript reports whether a text starts by naming its interpreter. Its comments are no headings.
+func isScript(text string) bool { return strings.HasPrefix(strings.TrimSpace(text), "#!") }
+
 // literal shows every character of a text. It only colours diffs, and what is between backticks.
 func literal(sections []section) *draw.Doc {
 	var lines []draw.Line

@@ -39,6 +39,10 @@ func Render(text string) Rendered {
 
 	text = strings.ReplaceAll(strings.TrimPrefix(text, "\ufeff"), "\r\n", "\n")
 	sections := splitDiffs(strings.Trim(text, "\n"))
+	if isScript(text) {
+		return Rendered{Doc: literal(sections)}
+	}
+
 	r := renderer{Rendered: Rendered{Doc: new(draw.Doc)}}
 	for _, s := range sections {
 		if s.isDiff {
@@ -61,7 +65,7 @@ func Render(text string) Rendered {
 // Preview returns the leading headings and paragraphs of a short text without their
 // Markdown syntax. Text that starts with anything else is returned as it is.
 func Preview(text string) string {
-	if !strings.ContainsAny(text, "#*`[") {
+	if !strings.ContainsAny(text, "#*`[") || isScript(text) {
 		return text
 	}
 

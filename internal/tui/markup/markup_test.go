@@ -72,8 +72,10 @@ func TestPastedTextKeepsEveryCharacter(t *testing.T) {
 	}
 
 	const script = "# clean up\nkill `cat pid`\n> log\n---\n- 5"
-	if got := screen(script, 80, 0); got != script {
-		t.Errorf("the script is shown as %q", got)
+	for _, text := range []string{script, "#!/bin/sh\n## Stop ##\n" + script} {
+		if got := screen(text, 80, 0); got != text || Preview(text) != text {
+			t.Errorf("the script is shown as %q, with the preview %q", got, Preview(text))
+		}
 	}
 }
 
