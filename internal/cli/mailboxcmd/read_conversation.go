@@ -43,11 +43,11 @@ func readConversation(ctx context.Context, a *command.Invocation, typed string, 
 
 	roomID, isRoom := room.ParseAddress(f.Peer)
 	if !isRoom {
-		_, finishFetch := a.FetchFirst(ctx, s)
+		fetched, finishFetch := a.FetchFirst(ctx, s)
 		defer finishFetch()
 
 		f.Private = true
-		return printConversation(ctx, a, s, f, o.limit)
+		return printConversation(ctx, a, s, f, o.limit, fetched)
 	}
 
 	if err := s.SettleRestored(ctx); err != nil {
@@ -57,7 +57,7 @@ func readConversation(ctx context.Context, a *command.Invocation, typed string, 
 		return readRoom(ctx, a, s, roomID, o.limit)
 	}
 	rooms.Of(s).Exchange(ctx, roomID)
-	return printConversation(ctx, a, s, f, o.limit)
+	return printConversation(ctx, a, s, f, o.limit, true)
 }
 
 // findConversation returns the filter for a typed peer or room. Any other word fails as a
@@ -83,7 +83,7 @@ func findConversation(ctx context.Context, s *app.Session, typed string, o readO
 }
 
 // printConversation prints the newest messages that match f, oldest first.
-func printConversation(ctx context.Context, a *command.Invocation, s *app.Session, f mailbox.Filter, limit int) error {
+func printConversation(ctx context.Context, a *command.Invocation, s *app.Session, f mailbox.Filter, limit int, fetched bool) error {
 	q := mailbox.Query{Filter: f}
 	if limit > 0 {
 		q.Limit = limit + 1 // shows whether there are older ones
@@ -93,9 +93,12 @@ func printConversation(ctx context.Context, a *command.Invocation, s *app.Sessio
 		return err
 	}
 
-	if len(messages) == 0 {
+	switch {
+	case len(messages) == 0 && fetched:
 		a.Say("No messages.")
-	} else if len(messages) == q.Limit {
+	case len(messages) == 0:
+		sayLastFetched(a, s)
+	case len(messages) == q.Limit:
 		a.Say("Older messages are left out; --limit 0 shows all.")
 		messages = messages[1:]
 	}

@@ -48,6 +48,7 @@ func TestViewsFetchOnlyAtATerminal(t *testing.T) {
 
 	s.prints("", "bob inbox")
 	s.prints("", "bob file list")
+	s.says(0, "to fetch again", "bob read team/ann")
 	s.says(0, "last fetched\t3 h ago", "bob status --time relative")
 	s.shows("bob status --offline", "unread 0", "last fetched 3 h ago")
 	s.eventuallyShows("bob status", "unread 1")
