@@ -52,7 +52,7 @@ func (o *handlerOptions) addFlags(c *cobra.Command) {
 	command.DurationVar(f, &o.timeout, "exec-timeout", defaultExecTimeout, "stop a handler that runs longer than `DURATION`")
 	f.IntVar(&o.concurrency, "exec-concurrency", defaultExecConcurrency, fmt.Sprintf("handle messages from up to `N` senders concurrently, at most %d", handler.MaxConcurrency))
 	f.IntVar(&o.attempts, "exec-attempts", 0, "give up on a message after `N` failures; 0 means never")
-	command.DurationVar(f, &o.maxAge, "max-age", 0, "keep messages that were written more than `DURATION` ago from the handler")
+	command.DurationVar(f, &o.maxAge, "max-age", 0, "keep messages that were written more than `DURATION` ago from the handler; a file, trade, task or delegation counts from its last sending")
 }
 
 // check validates the flags and finds the handler. It expands "~" in args[0].

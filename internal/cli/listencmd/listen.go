@@ -79,6 +79,8 @@ No handler starts for a message that has expired or is older than --max-age. It
 stays in ace inbox list --unhandled, and you are notified. After ace unack, the
 handler gets a message that was too old, but never an expired one. A private
 message that an earlier release or another client has retried still looks new.
+So does a file, trade, task or delegation that was retried or approved late,
+because those carry no time of writing.
 
 WEBHOOKS
 --webhook URL is a handler that posts each message as JSON, signed as the
