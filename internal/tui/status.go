@@ -121,7 +121,8 @@ func (m *model) problems() (list []toast) {
 		case warning != reminder:
 			add(theme.Warn, sentence(warning))
 		case !m.options.HideRecoveryReminder:
-			add(theme.Warn, sentence(warning)+" Type "+m.keys.Key(keymap.Dismiss)+" to hide this.")
+			// The key comes first, because a banner with long paths is cut at its end.
+			add(theme.Warn, "["+m.keys.Key(keymap.Dismiss)+" hides this] "+sentence(warning))
 		}
 	}
 	return list
