@@ -74,9 +74,11 @@ func (tx *Tx) SetRelayFailures(messageID string, number int, failures []RelayFai
 }
 
 // FailingPeers returns up to limit peers with a pending message whose last attempt failed.
+// The parts of a file can fail before its message has an attempt.
 func (tx *Tx) FailingPeers(limit int) ([]string, error) {
 	return rows(tx, func(r scanner) (peer string, err error) { return peer, r.Scan(&peer) },
-		"SELECT DISTINCT +peer FROM outbox WHERE state = 'pending' AND attempts > 0 AND last_error <> '' LIMIT ?", limit)
+		`SELECT DISTINCT +peer FROM outbox WHERE state = 'pending' AND last_error <> ''
+		AND (attempts > 0 OR type = 'ace-toolkit:file:1') LIMIT ?`, limit)
 }
 
 // RelayFailures returns those of the latest attempt of any pending message to a peer.

@@ -20,4 +20,5 @@ func TestWhyOfARefusedFile(t *testing.T) {
 	clitest.Must(t, os.WriteFile(path, []byte("all is well"), 0o600))
 	s.Says(apperr.ExitOK, "has probably blocked you", "send", bob, "--file", path)
 	s.Says(apperr.ExitOK, "has probably blocked you", "why", bob)
+	s.Says(apperr.ExitOK, "has probably blocked you", "status")
 }
