@@ -174,7 +174,7 @@ race_compile() {
 # a test starts.
 race_tests() {
   need_c_compiler
-  CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 record_failures go test "${RACE_FLAGS[@]}" -p 2 -short -shuffle=on -vet=off -timeout 15m "$@"
+  CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 with_long_tmpdir record_failures go test "${RACE_FLAGS[@]}" -p 2 -short -shuffle=on -vet=off -timeout 15m "$@"
 }
 
 # race_all FLAG... runs the tests of all concurrent packages, the commands included.
