@@ -19,7 +19,7 @@ var migrations, _ = fs.Glob(sources, "migrations/*.sql") // the pattern is valid
 
 // snapshotVersion is the version that schema.sql creates. A new store starts there,
 // because each ALTER TABLE of the earlier migrations parses the whole schema.
-const snapshotVersion = 52
+const snapshotVersion = 57
 
 // rewrites holds the migration steps that SQL cannot express, by file name.
 var rewrites = map[string]func(*Tx) error{

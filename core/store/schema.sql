@@ -208,7 +208,9 @@ CREATE TABLE outbox (
   claimed_by       TEXT NOT NULL DEFAULT '',
   restored INTEGER NOT NULL DEFAULT 0,
   control INTEGER NOT NULL DEFAULT 0,
-  secret TEXT NOT NULL DEFAULT ''
+  secret TEXT NOT NULL DEFAULT '',
+  valid_until INTEGER NOT NULL DEFAULT 0,
+  enforced INTEGER NOT NULL DEFAULT 0
 ) STRICT;
 CREATE INDEX outbox_due ON outbox (next_attempt_at) WHERE state = 'pending';
 CREATE UNIQUE INDEX outbox_request ON outbox (peer, request_id) WHERE request_id <> '';
@@ -240,6 +242,7 @@ CREATE TABLE attempt (
   permit_expires_at INTEGER NOT NULL,
   next_attempt_at   INTEGER NOT NULL,
   failures          TEXT NOT NULL DEFAULT '',
+  cut_short INTEGER NOT NULL DEFAULT 0,
   PRIMARY KEY (message_id, number)
 ) STRICT, WITHOUT ROWID;
 
@@ -266,6 +269,8 @@ CREATE TABLE message (
   handled_at  INTEGER NOT NULL DEFAULT 0,
   handled_run INTEGER NOT NULL DEFAULT 0,
   quiet INTEGER NOT NULL DEFAULT 0,
+  written_at INTEGER NOT NULL DEFAULT 0,
+  valid_until INTEGER NOT NULL DEFAULT 0,
   UNIQUE (message_id, peer)
 ) STRICT;
 CREATE INDEX message_unhandled ON message (seq) WHERE handled = 0;
@@ -301,6 +306,8 @@ CREATE TABLE withheld (
   sealed      BLOB NOT NULL,
   sent_at     INTEGER NOT NULL,
   received_at INTEGER NOT NULL,
+  written_at INTEGER NOT NULL DEFAULT 0,
+  valid_until INTEGER NOT NULL DEFAULT 0,
   UNIQUE (message_id, peer)
 ) STRICT;
 
@@ -433,6 +440,8 @@ CREATE TABLE draft (
   thread_id  TEXT NOT NULL,
   updated_at INTEGER NOT NULL,
   sealed     BLOB NOT NULL,
+  answers_id TEXT NOT NULL DEFAULT '',
+  answers_peer TEXT NOT NULL DEFAULT '',
   PRIMARY KEY (peer, thread_id)
 ) STRICT;
 
@@ -1209,7 +1218,7 @@ CREATE TABLE outbox_token (
   token      TEXT NOT NULL
 ) STRICT, WITHOUT ROWID;
 
--- The peers for whom copies of posts wait, or have waited; see core/delivery/parking.go.
+-- The peers for whom copies of posts wait, or have waited; see core/delivery/outbox_parking.go.
 CREATE TABLE absent_peer (
   peer       TEXT PRIMARY KEY,
   probe      TEXT NOT NULL,    -- the copy that stays on the retry schedule, or '' after the peer's return
@@ -1217,7 +1226,7 @@ CREATE TABLE absent_peer (
   resumed_at INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
 
--- The messages that a peer could not decrypt; see core/delivery/resend.go.
+-- The messages that a peer could not decrypt; see core/delivery/outbox_resend.go.
 CREATE TABLE undecrypted (
   message_id TEXT PRIMARY KEY REFERENCES outbox (message_id) ON DELETE CASCADE,
   issued_at  INTEGER NOT NULL, -- of the peer's descriptor at the last rejection
@@ -1276,3 +1285,26 @@ CREATE TABLE room_file (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX room_file_post ON room_file (post_id);
 CREATE INDEX room_file_open ON room_file (examined) WHERE examined = 0;
+
+-- News makes failed messages due. The index finds them among those that only await a receipt.
+CREATE INDEX outbox_failed ON outbox (last_error, peer) WHERE state = 'pending' AND last_error > '';
+
+-- The receipts that a full relay has refused. Their packets are acknowledged already.
+CREATE TABLE pending_receipt (
+  peer       TEXT    NOT NULL,
+  message_id TEXT    NOT NULL,
+  body       BLOB    NOT NULL, -- canonical JSON, without a permit
+  stored_at  INTEGER NOT NULL,
+  due_at     INTEGER NOT NULL DEFAULT 0,
+  UNIQUE (peer, message_id)
+) STRICT;
+CREATE INDEX pending_receipt_peer ON pending_receipt (peer);
+
+-- The latest request to each neighbour for custody of a message. A new request replaces the
+-- row, so seq orders the requests without a clock.
+CREATE TABLE outbox_deposit (
+  seq        INTEGER PRIMARY KEY,
+  message_id TEXT NOT NULL REFERENCES outbox (message_id) ON DELETE CASCADE,
+  neighbour  TEXT NOT NULL,
+  UNIQUE (message_id, neighbour)
+) STRICT;
