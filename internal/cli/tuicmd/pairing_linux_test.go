@@ -116,6 +116,7 @@ func TestFirstRunWithALinkFromAnotherTUI(t *testing.T) {
 	shortHome := testnet.SocketDir(t) // the dialog would wrap a long path
 	bob := startInPTY(t, environment(shortHome), "ace", "tui").resize(200, 40).see("no identity")
 	bob.press("\r").see("Create your identity").press("\x1b[200~" + link + "\x1b[201~\x13").see("Create the identity?").confirm("Your identity is created")
+	bob.see("Move this file to a safe place") // the end of the dialog
 	named := regexp.MustCompile(`/\S+\.next-root`).FindAllString(bob.recent()[strings.Index(bob.recent(), "Your identity is created"):], -1)
 	for _, file := range named {
 		if _, err := os.Stat(file); err != nil || len(named) < 2 {
