@@ -88,11 +88,12 @@ type host struct {
 	keys         map[string]bool        // IDs of all prekeys that this store has held
 	published    map[string]*suite.Seed // by ID: the published prekeys of all its stores
 
-	keep       int64                       // seconds to keep handled messages; 0 means forever
-	keptUp     int64                       // time of the last upkeep after the faults stopped
-	inviting   bool                        // the owner invites a peer in this step
-	deciding   bool                        // the owner decides about peers in this step
-	refused    map[[2]string]bool          // by relay and peer: an attempt got not_permitted, and no lookup has followed
+	keep       int64                 // seconds to keep handled messages; 0 means forever
+	keptUp     int64                 // time of the last upkeep after the faults stopped
+	inviting   bool                  // the owner invites a peer in this step
+	deciding   bool                  // the owner decides about peers in this step
+	refused    map[refusedRound]bool // those that no lookup has followed yet
+	outages    outages
 	lookups    map[string]*kel.State       // the last log that a lookup returned in this step, by ACE ID
 	posting    map[string]bool             // messages with an attempt in flight
 	receipted  map[string]bool             // by message ID: its last receipt was sent or permanently rejected
@@ -119,7 +120,8 @@ func (w *world) addHost(n int, s stageHost) {
 	h := &host{
 		w: w, n: n, name: names[n], shape: shapes[w.plan.shape].hosts[n], root: s.root, next: s.next, vault: s.vault,
 		gate: newGate(), logs: map[string]bool{}, forgot: map[string]bool{}, requested: map[string]bool{}, issued: map[string][][]byte{},
-		refused: map[[2]string]bool{},
+		refused: map[refusedRound]bool{},
+		outages: newOutages(),
 		lookups: map[string]*kel.State{}, posting: map[string]bool{}, receipted: map[string]bool{}, routeless: map[string]bool{}, retryAfter: map[nthAttempt]int64{},
 		dir: filepath.Join(w.dir, names[n]), disk: &disk{},
 		shown: map[entryID]wire.Value{}, fetches: map[entryID]int{}, asked: map[string]bool{}, blocked: map[string]bool{},

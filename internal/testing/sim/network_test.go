@@ -33,6 +33,7 @@ type call struct {
 	peer    string  // the recipient's ACE ID
 	message string  // ID of the Outbox message, or ""
 	attempt int     // attempt number
+	ofFile  bool    // a round of the file sender posts the packet
 	again   bool    // another relay has had the packet
 	answers string  // for a receipt, the ID of the message it answers
 	entries []*call // of a batch
@@ -56,6 +57,12 @@ func (c *call) String() string {
 type nthAttempt struct {
 	message string
 	number  int
+}
+
+// refusedRound is a round of messages, or of the parts of a file, that got not_permitted.
+type refusedRound struct {
+	relay, peer string
+	ofFile      bool
 }
 
 var errNetwork = errors.New("the simulated network lost it")
@@ -139,6 +146,12 @@ func (w *world) carry(c *call) (*http.Response, error) {
 // answered records what a host learned from a response.
 func (h *host) answered(c *call, res *http.Response, err error) {
 	h.setPosting(c, false)
+	if err != nil || res.StatusCode >= http.StatusInternalServerError {
+		h.outages.noteFailure(c)
+	} else if res.StatusCode == http.StatusOK {
+		h.outages.noteAnswer(c.to)
+	}
+
 	if c.url.Path == "/v1/listen" {
 		return
 	}
@@ -166,17 +179,22 @@ func (h *host) answered(c *call, res *http.Response, err error) {
 	if c.again { // the delay follows only one of the responses
 		delete(h.retryAfter, nthAttempt{c.message, c.attempt})
 	}
-	if c.message != "" && bytes.Contains(body, []byte(`"not_permitted"`)) {
-		h.refused[[2]string{c.to.name(), c.peer}] = true
+	if (c.message != "" || c.ofFile) && bytes.Contains(body, []byte(`"not_permitted"`)) {
+		h.refused[refusedRound{c.to.name(), c.peer, c.ofFile}] = true
 	}
 
 	if peer, found := strings.CutPrefix(c.url.Path, "/v1/descriptor/"); found && c.method == http.MethodGet {
 		// The one lookup that explains a refusal is no refresh, so it pins nothing.
-		way := [2]string{c.to.name(), peer}
-		if ok && !h.refused[way] {
+		ofMessage := refusedRound{c.to.name(), peer, false}
+		ofFile := refusedRound{c.to.name(), peer, true}
+		switch {
+		case h.refused[ofMessage]:
+			delete(h.refused, ofMessage)
+		case h.refused[ofFile]:
+			delete(h.refused, ofFile)
+		case ok:
 			h.learned(peer, body)
 		}
-		delete(h.refused, way)
 
 		if err == nil {
 			h.noteRoute(peer, res.StatusCode, body)

@@ -166,6 +166,7 @@ type sending struct {
 	packet  *packet.Packet
 	permit  *admission.Permit // nil if there is none
 	entry   store.OutboxEntry // zero for receipts and contact packets
+	ofFile  bool              // a round of the file sender posts the packet
 	before  []*call           // the earlier entries of its batch
 	ahead   string            // ID of an earlier message that must be attempted first, or ""
 	current *peerState        // of the recipient
@@ -177,6 +178,7 @@ func (h *host) checkSend(c *call) {
 	digest := sha256.Sum256(c.body)
 	if p := h.posted[digest]; p != nil {
 		c.peer, c.issues, c.answers, c.message, c.attempt, c.again = p.first.peer, p.first.issues, p.first.answers, p.first.message, p.first.attempt, true
+		c.ofFile = p.first.ofFile
 		p.record(c)
 		return
 	}
@@ -189,6 +191,7 @@ func (h *host) checkSend(c *call) {
 		return
 	}
 	c.peer = s.packet.To
+	c.ofFile = s.ofFile
 	defer func() { c.issues, c.answers = s.issues, s.answers }()
 	id := strings.Clone(s.packet.MessageID) // clone, here and below, so as not to retain the request
 	h.w.packets[id] = append(h.w.packets[id], passage{at: s.packet.Timestamp, prekey: strings.Clone(s.packet.Prekey)})
@@ -253,6 +256,9 @@ func (s *sending) load(tx *store.Tx) error {
 		return err
 	}
 	if s.entry, _, err = tx.Outbox(s.packet.MessageID); err != nil {
+		return err
+	}
+	if _, s.ofFile, err = tx.Flight(to, s.packet.MessageID); err != nil {
 		return err
 	}
 	unattempted, err := tx.OutboxUnattempted(to, -1)

@@ -217,6 +217,9 @@ func delaysGrow(h *host, before, after *view) string {
 		if e.NextAttemptAt <= h.clock() && h.reconnected(e.Peer, before, after) {
 			continue // the permit that ended a lapse in the same step made it due
 		}
+		if e.NextAttemptAt <= h.clock() && h.mayRetryEarly(e, before, after) {
+			continue
+		}
 		if isPost(e) && (e.NextAttemptAt == store.Parked && hasProbe(after, e.Peer) || e.NextAttemptAt <= h.clock() && e.NextAttemptAt >= h.clock()-(h.w.now.Load()-h.w.began)) {
 			continue // another copy keeps the schedule, or the member's return in the same step made it due
 		}
