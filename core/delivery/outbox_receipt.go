@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"github.com/ace-toolkit/ace/core/fault"
+	"github.com/ace-toolkit/ace/core/profile/file"
 	"github.com/ace-toolkit/ace/core/store"
 )
 
@@ -59,6 +60,10 @@ func applyReceipt(entry *store.OutboxEntry, receipt *ReceiptBody, currentPrekey 
 			return receiptEffect{applied: true}
 		case currentPrekey != receipt.Prekey:
 			retryNow(entry, now)
+			return receiptEffect{applied: true}
+		case entry.Type == file.ID:
+			// An old installation of the peer may have answered; see outbox_resend.go. A rejected
+			// file would lose its content, so it stays on the retry schedule until it expires.
 			return receiptEffect{applied: true}
 		}
 	}
